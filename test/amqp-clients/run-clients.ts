@@ -43,7 +43,7 @@ await runSuites("AMQP", import.meta.url, {
     "amqp091-go",
   ],
   "rabbit-hole": [goDriver(sourceOf("go-management"), "rabbit-hole"), "rabbit-hole"],
-  rabbitmq: [RABBITMQ, "rabbitmq"],
+  original: [RABBITMQ, "original"],
   shovel: [RABBITMQ, "shovel"],
   nameko: [pythonPackages("nameko==2.14.1", "kombu==5.7.0", "eventlet==0.41.4"), "nameko", withRabbitmq],
   taskiq: [pythonPackages("taskiq==0.13.0", "taskiq-aio-pika==0.6.1", "aio-pika==10.2.1"), "taskiq", withRabbitmq],

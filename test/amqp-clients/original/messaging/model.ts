@@ -1,6 +1,6 @@
-import type { Method } from "../../../src/protocols/amqp/listener/codec/methods.js";
-import { fieldOf, stringOf } from "../../../src/protocols/amqp/model/field-table.js";
-import type { Received } from "../../protocols/amqp/support/raw-client.js";
+import type { Method } from "../../../../src/protocols/amqp/listener/codec/methods.js";
+import { fieldOf, stringOf } from "../../../../src/protocols/amqp/model/field-table.js";
+import type { Received } from "../../../protocols/amqp/support/raw-client.js";
 import { CHANNELS, connectionOf, type Names, type Operation } from "./operation.js";
 
 export interface QueueModel {

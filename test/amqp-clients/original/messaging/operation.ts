@@ -1,4 +1,4 @@
-import type { Content, Method } from "../../../src/protocols/amqp/listener/codec/methods.js";
+import type { Content, Method } from "../../../../src/protocols/amqp/listener/codec/methods.js";
 
 export const CONNECTIONS = 3;
 /** The channels of all connections are numbered from 0. The first connection has two. */
@@ -12,10 +12,29 @@ export interface Operation {
   readonly content?: Content;
 }
 
-/** The names of one seed. */
-export function namesOf(seed: number) {
-  const name = (text: string): string => `${text}-${seed}`;
+/** The choices that hold for a whole sequence. */
+export const styleOf = (seed: number) => ({
+  /**
+   * Whether dead letters return to the queues. Each message then has one queue at a time, because copies that die would
+   * race each other.
+   */
+  isChained: seed % 3 === 0,
+  hasTransactions: seed % 3 === 1,
+  /** In the default virtual host, Quire gives a queue the topic of the same name if it can. */
+  hasOwnVhost: seed % 2 === 0,
+  hasLongNames: seed % 5 === 2,
+  /** Long names are ASCII, because RabbitMQ drops the connection when it shortens an error text that is not. */
+  hasOddNames: seed % 5 === 3,
+});
+
+export type Style = ReturnType<typeof styleOf>;
+
+/** The names of one sequence. */
+export function namesOf(match: string, { hasOwnVhost, hasLongNames, hasOddNames }: Style) {
+  const name = (text: string): string =>
+    `${text}${hasOddNames ? "/ü %.*" : "-"}${match}`.padEnd(hasLongNames ? 255 : 0, "_");
   return {
+    vhost: hasOwnVhost ? match : "/",
     queues: ["q0", "q1", "q2"].map(name),
     /** Each side replaces this name with the one that its broker has chosen. */
     serverNamed: name("generated"),
@@ -36,14 +55,3 @@ export function namesOf(seed: number) {
 }
 
 export type Names = ReturnType<typeof namesOf>;
-
-/** Returns one line of JSON, without the fields that are false or empty. */
-export const shown = (value: unknown): string =>
-  JSON.stringify(value, function (this: Record<string, unknown>, key, item: unknown) {
-    const original = this[key];
-    if (Buffer.isBuffer(original)) return original.toString("latin1");
-    if (typeof item === "bigint") return String(item);
-    return (item === false && key !== "value") || (key === "arguments" && Array.isArray(item) && item.length === 0)
-      ? undefined
-      : item;
-  });

@@ -1,11 +1,11 @@
-import type { Method } from "../../../src/protocols/amqp/listener/codec/methods.js";
-import { type Field, fieldOf, longField, textField } from "../../../src/protocols/amqp/model/field-table.js";
-import { methodOf } from "../../protocols/amqp/support/raw-client.js";
-import { Dice } from "../../support/finder/dice.js";
+import type { Method } from "../../../../src/protocols/amqp/listener/codec/methods.js";
+import { type Field, fieldOf, longField, textField } from "../../../../src/protocols/amqp/model/field-table.js";
+import { methodOf } from "../../../protocols/amqp/support/raw-client.js";
+import type { Dice } from "../../../support/finder/dice.js";
+import { bindingArguments, bindingKey, limitArguments, messageProperties, routingKey } from "../random-values.js";
 import { isExcluded } from "./exclusions.js";
 import type { ChannelModel, Model } from "./model.js";
-import { CHANNELS, type Names, type Operation } from "./operation.js";
-import { bindingArguments, bindingKey, limitArguments, messageProperties, routingKey } from "./random-values.js";
+import { CHANNELS, type Names, type Operation, type Style } from "./operation.js";
 
 type Draw = (channel: ChannelModel, at: number) => Method | Omit<Operation, "channel"> | undefined;
 
@@ -14,23 +14,16 @@ export class Generator {
   readonly #dice: Dice;
   readonly #model: Model;
   readonly #names: Names;
-  /**
-   * Whether dead letters return to the queues. Each message then has one queue at a time, because copies that die would
-   * race each other.
-   */
-  readonly #isChained: boolean;
-  readonly #hasTransactions: boolean;
+  readonly #style: Style;
   readonly #draws: readonly Draw[];
   #messages = 0;
 
-  constructor(seed: number, model: Model, names: Names) {
-    const dice = new Dice(seed);
+  constructor(dice: Dice, style: Style, model: Model, names: Names) {
     this.#dice = dice;
     this.#model = model;
     this.#names = names;
-    this.#isChained = seed % 3 === 0;
-    this.#hasTransactions = seed % 3 === 1;
-    const routing = this.#isChained ? 0 : 1;
+    this.#style = style;
+    const routing = this.#style.isChained ? 0 : 1;
     const weighted: readonly (readonly [number, Draw])[] = [
       [30, () => this.#publish()],
       [10, () => methodOf("basic.get", { queue: this.#queue(), noAck: dice.oneIn(4) })],
@@ -67,11 +60,7 @@ export class Generator {
       const channel = this.#dice.below(CHANNELS);
       const drawn = this.#prepare() ?? this.#dice.pick(this.#draws)?.(this.#model.channel(channel), channel);
       const operation = drawn && { channel, ...("kind" in drawn ? { method: drawn } : drawn) };
-      if (
-        operation &&
-        !isExcluded(operation, this.#model, { isChained: this.#isChained, hasTransactions: this.#hasTransactions })
-      )
-        return operation;
+      if (operation && !isExcluded(operation, this.#model, this.#style)) return operation;
     }
   }
 
@@ -80,7 +69,7 @@ export class Generator {
     const { queues, exchanges, bindings } = this.#model;
     if (this.#dice.oneIn(4)) return undefined;
     if (queues.size < 2) return this.#declareQueue();
-    if (!this.#isChained)
+    if (!this.#style.isChained)
       return exchanges.size < 2 ? this.#declareExchange() : bindings.length < 4 ? this.#bind() : undefined;
     const unbound = [...queues].find(
       ([name, { bindingsBefore }]) =>
@@ -140,10 +129,10 @@ export class Generator {
   #deadLetterArguments(): Field[] {
     const dice = this.#dice;
     const { dead, missing, witness, queues } = this.#names;
-    const exchange = dice.oneIn(this.#isChained ? 10 : 2)
+    const exchange = dice.oneIn(this.#style.isChained ? 10 : 2)
       ? dice.of(undefined, undefined, undefined, missing, "")
       : dead;
-    const keys = this.#isChained ? queues : ["a", "b"];
+    const keys = this.#style.isChained ? queues : ["a", "b"];
     const key = exchange === "" ? witness : dice.oneIn(exchange === undefined ? 20 : 2) ? dice.pick(keys) : undefined;
     return Object.entries({ "x-dead-letter-exchange": exchange, "x-dead-letter-routing-key": key }).flatMap(
       ([name, text]): Field[] => (text === undefined ? [] : [[name, textField(text)]]),
@@ -199,9 +188,9 @@ export class Generator {
 
   #publish(): Omit<Operation, "channel"> {
     const dice = this.#dice;
-    const exchange = this.#isChained || dice.oneIn(3) ? "" : this.#exchange();
+    const exchange = this.#style.isChained || dice.oneIn(3) ? "" : this.#exchange();
     const key = (): string => (exchange === "" && !dice.oneIn(10) ? this.#queueKey() : routingKey(dice));
-    const properties = messageProperties(dice, this.#isChained ? () => routingKey(dice) : key);
+    const properties = messageProperties(dice, this.#style.isChained ? () => routingKey(dice) : key);
     const body = Buffer.from(dice.oneIn(20) ? "" : `m${++this.#messages}`.padEnd(dice.below(12), "."));
     const method = methodOf("basic.publish", {
       exchange,
@@ -255,7 +244,7 @@ export class Generator {
       );
     if (dice.oneIn(20)) return methodOf(mode === "confirm" ? "tx.select" : dice.of("tx.commit", "tx.rollback"));
     return mode === "plain" && dice.oneIn(2)
-      ? methodOf(this.#hasTransactions && dice.oneIn(2) ? "tx.select" : "confirm.select")
+      ? methodOf(this.#style.hasTransactions && dice.oneIn(2) ? "tx.select" : "confirm.select")
       : undefined;
   }
 }

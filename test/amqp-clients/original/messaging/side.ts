@@ -1,11 +1,11 @@
-import { connect } from "node:net";
-import { splitAddress } from "../../../src/base/address.js";
-import { METHODS, type Method, type MethodKind } from "../../../src/protocols/amqp/listener/codec/methods.js";
-import { textField } from "../../../src/protocols/amqp/model/field-table.js";
-import { Closed, type Fields, RawClient, type Received } from "../../protocols/amqp/support/raw-client.js";
-import { comparable } from "./comparable.js";
+import { METHODS, type Method, type MethodKind } from "../../../../src/protocols/amqp/listener/codec/methods.js";
+import { textField } from "../../../../src/protocols/amqp/model/field-table.js";
+import { Closed, type Fields, type RawClient, type Received } from "../../../protocols/amqp/support/raw-client.js";
+import { type Broker, dial, mustCall } from "../broker.js";
+import { comparable, inAnyOrder } from "../comparable.js";
+import { renamed } from "../renamed.js";
 import type { Model } from "./model.js";
-import { CHANNELS, CONNECTIONS, connectionOf, type Names, type Operation, shown } from "./operation.js";
+import { CHANNELS, CONNECTIONS, connectionOf, type Names, type Operation } from "./operation.js";
 
 /** The channel on which each connection inspects queues and exchanges. */
 const PROBE = 9;
@@ -16,13 +16,7 @@ const PUSHED: ReadonlySet<MethodKind> = new Set(["basic.deliver", "basic.cancel"
  */
 const UNRECORDED: ReadonlySet<MethodKind> = new Set(["channel.open-ok", "exchange.declare-ok"]);
 
-/** The key of the dead letters in an observation. */
-export const LETTERS = "dead letters";
-
 const numberOf = (channel: number): number => 1 + Math.floor(channel / CONNECTIONS);
-
-/** What a broker has sent since the last operation began, and the state of its queues and exchanges. */
-export type Observation = Record<string, readonly string[]>;
 
 /** The client of one of the two brokers. It opens a channel or a connection again when that has closed. */
 export class Side {
@@ -30,20 +24,35 @@ export class Side {
   received: Received[] = [];
   /** The ready messages of each queue at the last observation, and 0 for each exchange. A deleted one is missing. */
   readonly found = new Map<string, number>();
-  readonly #addresses: readonly string[];
+  readonly #broker: Broker;
   readonly #names: Names;
   /** The connection after those of the channels consumes the witnesses. */
   readonly #clients: RawClient[] = [];
   #letters: Received[] = [];
   #serverName: string;
 
-  constructor(addresses: readonly string[], names: Names) {
-    this.#addresses = addresses;
+  constructor(broker: Broker, names: Names) {
+    this.#broker = broker;
     this.#names = names;
     this.#serverName = names.serverNamed;
   }
 
+  get letterCount(): number {
+    return this.#letters.length;
+  }
+
+  /** The methods that each channel has received since the last operation began. */
+  get answers(): Record<string, unknown[]> {
+    const answers: Record<string, unknown[]> = {};
+    for (const each of this.received) {
+      const key = `${PUSHED.has(each.kind) ? "deliveries" : "answers"} of channel ${each.channel}`;
+      answers[key] = [...(answers[key] ?? []), comparable(this.#byRole(each))];
+    }
+    return answers;
+  }
+
   async open(): Promise<void> {
+    if (this.#names.vhost !== "/") await mustCall(this.#broker, "PUT", `vhosts/${this.#names.vhost}`);
     for (let connection = 0; connection <= CONNECTIONS; connection++) await this.#connect(connection);
     const { dead, letters, witness, keyWitness } = this.#names;
     const client = this.#client(CONNECTIONS);
@@ -57,9 +66,13 @@ export class Side {
     }
   }
 
-  /** Deletes the objects of the seed. */
+  /** Deletes the objects of the sequence. */
   async clear(): Promise<void> {
-    const { queues, exchanges, dead, letters, barrier } = this.#names;
+    const { vhost, queues, exchanges, dead, letters, barrier } = this.#names;
+    if (vhost !== "/") {
+      this.close();
+      return await mustCall(this.#broker, "DELETE", `vhosts/${vhost}`);
+    }
     for (const queue of [...queues, this.#serverName, barrier])
       await this.#probe(CONNECTIONS, "queue.delete", { queue });
     for (const exchange of [...exchanges, dead, letters])
@@ -103,11 +116,9 @@ export class Side {
   }
 
   /** Inspects the queues and the exchanges that can vanish, and collects what is on its way to the consumers. */
-  async observe(model: Model, step: number): Promise<Observation> {
-    const observation: Record<string, string[]> = {};
-    const note = (key: string, text: string): void => {
-      observation[key] = [...(observation[key] ?? []), text.replaceAll(this.#serverName, this.#names.serverNamed)];
-    };
+  async observe(model: Model, step: number): Promise<object> {
+    const queues: object[] = [];
+    const deletedExchanges: string[] = [];
     this.found.clear();
     // A count of Quire follows the earlier writes of the same broker, and any broker may have written a dead letter.
     const connections = this.#letters.length > 0 ? [0, 1, 2] : [step % CONNECTIONS];
@@ -119,24 +130,19 @@ export class Side {
       if (counts !== undefined) this.found.set(name, counts.messageCount);
       // RabbitMQ counts a channel that holds a message of a quorum queue as a consumer.
       const countsConsumers = !isQuorum || model.channels.some(({ consumer }) => consumer?.queue === name);
-      note(name, shown({ ready: counts?.messageCount, consumers: countsConsumers && counts?.consumerCount }));
+      queues.push({ name, ready: counts?.messageCount, consumers: countsConsumers && counts?.consumerCount });
     }
     for (const [exchange, { autoDelete }] of model.exchanges) {
       const exists =
         !autoDelete ||
         (await this.#probe(step % CONNECTIONS, "exchange.declare", { exchange, passive: true })) !== undefined;
       if (exists) this.found.set(exchange, 0);
-      else note(exchange, "deleted");
+      else deletedExchanges.push(exchange);
     }
     await Promise.all(model.channels.map(({ consumer }, channel) => consumer && this.#passBarrier(channel)));
     await this.#probe(CONNECTIONS, "queue.declare", { queue: this.#names.witness, passive: true });
-    for (const each of this.received) {
-      note(`${PUSHED.has(each.kind) ? "deliveries" : "answers"} of channel ${each.channel}`, comparable(each));
-    }
-    // The letters of different queues have no order.
-    for (const letter of this.#letters) note(LETTERS, comparable(letter, "deliveryTag"));
-    observation[LETTERS]?.sort();
-    return observation;
+    const letters = inAnyOrder(this.#letters.map((letter) => this.#byRole(letter)));
+    return { ...this.answers, letters, queues, deletedExchanges };
   }
 
   async #request(client: RawClient, number: number, method: Method): Promise<void> {
@@ -184,11 +190,9 @@ export class Side {
 
   async #connect(connection: number): Promise<void> {
     this.#clients[connection]?.socket.end();
-    const client = new RawClient(
-      connect({ ...splitAddress(this.#addresses[connection % this.#addresses.length] ?? ""), noDelay: true }),
-    );
+    const client = dial(this.#broker, connection);
     this.#clients[connection] = client;
-    await client.open({ channelMax: PROBE, frameMax: 131_072 });
+    await client.open({ vhost: this.#names.vhost, channelMax: PROBE, frameMax: 131_072 });
     await client.call(PROBE, "channel.open");
     for (let channel = connection; connection < CONNECTIONS && channel < CHANNELS; channel += CONNECTIONS)
       await client.call(numberOf(channel), "channel.open");
@@ -203,6 +207,10 @@ export class Side {
 
   #client(connection: number): RawClient {
     return this.#clients[connection] as RawClient;
+  }
+
+  #byRole(method: Received): Received {
+    return renamed(method, this.#serverName, "the generated name");
   }
 
   #actual(queue: string): string {
