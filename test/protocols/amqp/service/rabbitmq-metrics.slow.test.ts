@@ -27,7 +27,7 @@ test("the metrics with RabbitMQ's names count what a client does", async () => {
   client.send(1, "basic.reject", { deliveryTag, requeue: true });
   await client.call(1, "basic.qos", { prefetchCount: 1 });
   await client.call(1, "basic.consume", { queue: "stored" });
-  client.send(1, "basic.ack", await client.next(1, "basic.deliver"));
+  client.send(1, "basic.ack", { deliveryTag: (await client.next(1, "basic.deliver")).deliveryTag });
   await client.next(1, "basic.deliver");
   await client.call(2, "channel.open");
   await client.call(2, "channel.close");

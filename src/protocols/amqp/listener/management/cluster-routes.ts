@@ -39,16 +39,20 @@ export const clusterRoutes: Routes = {
   "GET health/checks/is-in-service": checkServing,
   "GET health/checks/ready-to-serve-clients": checkServing,
   "GET aliveness-test/:vhost": checkServing,
-  "GET health/checks/port-listener/:name": ({ ports, at }) =>
-    ports.some(({ listen }) => String(portOf(listen)) === at.name)
-      ? HEALTHY
-      : failed("No active listener", { missing: Number(at.name) }),
+  "GET health/checks/port-listener/:name"(request) {
+    const ports = listenersOf(request).map(({ port }) => port);
+    const port = ports.find((each) => String(each) === request.at.name);
+    if (port !== undefined) return ok({ status: "ok", port });
+    return failed("No active listener", { missing: Number(request.at.name), ports });
+  },
   "GET health/checks/protocol-listener/:name"(request) {
     const protocols = listenersOf(request).map(({ protocol }) => protocol);
     const missing = request.at.name
       .split(",")
       .filter((name) => !protocols.includes(name.toLowerCase().replace(/^amqp.*9.?1$/, "amqp")));
-    return missing.length === 0 ? HEALTHY : failed("No active listener", { missing, protocols });
+    return missing.length === 0
+      ? ok({ status: "ok", protocols })
+      : failed("No active listener", { missing, protocols });
   },
 };
 

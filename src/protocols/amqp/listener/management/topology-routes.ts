@@ -117,7 +117,8 @@ export const topologyRoutes: Routes = {
   "DELETE bindings/:vhost/e/:source/:type/:destination/:key": async (request) =>
     await request.routing.amqp.topology.unbind(await existingBinding(request), request).then(() => NO_CONTENT),
 
-  "GET policies/:vhost?": async (request) => await listSorted(await visible(request, "policy"), policyJson, request),
+  "GET policies/:vhost?": async (request) =>
+    await listSorted(await visible(request, "policy"), policyJson, request, comparePolicies),
   "GET policies/:vhost/:name": (request) => withColumns(policyJson(existingPolicy(request)), request.query),
   async "PUT policies/:vhost/:name"(request) {
     const { routing, at, body, call } = request;
@@ -188,7 +189,7 @@ const exchangeStatus = (exchange: ExchangeSpec, { routing }: ApiRequest) =>
 
 async function vhostsJson(request: ApiRequest) {
   const defaults = { description: "", tags: [], default_queue_type: "classic" };
-  const vhosts = await visible(request, "vhost");
+  const vhosts = (await visible(request, "vhost")).sort((a, b) => (a.name < b.name ? -1 : 1));
   const hasStats = request.query.get("disable_stats") !== "true";
   const sums = new Map(hasStats ? vhosts.map(({ name }) => [name, new QueueSums()]) : []);
   if (hasStats) await visitQueues(request, (queue) => sums.get(queue.vhost)?.add(queue));
@@ -210,10 +211,13 @@ async function listSorted<Item extends AmqpName>(
   items: readonly Item[],
   jsonOf: (item: Item) => { readonly name: string },
   request: ApiRequest,
+  compare: (a: Item, b: Item) => number = compareNames,
 ): Promise<Answer> {
   const lane = laneOf(request);
-  return await listedByName(await mapInTurns(lane, await sortInTurns(lane, items, compareNames), jsonOf), request);
+  return await listedByName(await mapInTurns(lane, await sortInTurns(lane, items, compare), jsonOf), request);
 }
+
+const comparePolicies = (a: PolicySpec, b: PolicySpec): number => a.priority - b.priority || compareNames(a, b);
 
 export const exchangeAt = ({ vhost, name }: AmqpName): AmqpName => ({
   vhost,

@@ -4,6 +4,7 @@ import { mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.j
 import { shown } from "../../../../base/shown.js";
 import { newestAccess } from "../../../../server/routing/access.js";
 import { vhostLimitsJson } from "../../model/definitions-json.js";
+import { compareNames } from "../../model/descriptions.js";
 import { shortText, wholeNumber } from "../../model/json-fields.js";
 import { detailsOfLimits, type NamedLimits, USER_LIMITS, VHOST_LIMITS } from "../../model/vhost-details.js";
 import {
@@ -160,12 +161,22 @@ const userJson = ({ name, tags, limits }: UserAccess) => ({ name, tags, limits }
 const permissionsOf = (user: UserAccess, only: string | undefined) =>
   user.vhosts.filter((vhost) => vhost === (only ?? vhost)).map((vhost) => user.permission(vhost));
 
-async function listPermissions(request: ApiRequest): Promise<Answer> {
-  return await listed((await ofAllUsers(request, (user) => permissionsOf(user, request.vhost))).flat(), request);
+function listPermissions(request: ApiRequest): Promise<Answer> {
+  return listByVhost(request, (user) => permissionsOf(user, request.vhost));
 }
 
-async function listTopicPermissions(request: ApiRequest): Promise<Answer> {
-  return await listed((await ofAllUsers(request, (user) => user.topicPermissions(request.vhost))).flat(), request);
+function listTopicPermissions(request: ApiRequest): Promise<Answer> {
+  return listByVhost(request, (user) => user.topicPermissions(request.vhost));
+}
+
+async function listByVhost(
+  request: ApiRequest,
+  itemsOf: (user: UserAccess) => readonly { readonly vhost: string; readonly user: string }[],
+): Promise<Answer> {
+  const sorted = await sortInTurns(laneOf(request), (await ofAllUsers(request, itemsOf)).flat(), (a, b) =>
+    compareNames({ vhost: a.vhost, name: a.user }, { vhost: b.vhost, name: b.user }),
+  );
+  return await listed(sorted, request);
 }
 
 /** In the order of the names. */

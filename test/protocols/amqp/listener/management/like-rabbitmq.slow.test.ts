@@ -25,7 +25,8 @@ test("a connection of another broker has its virtual host and tuning, and its ch
   const vhost = await newVhost();
   await cluster().raw(1);
   const client = await cluster().raw(2, { vhost, channelMax: 7, frameMax: 8_192, heartbeat: 600 });
-  await client.call(1, "basic.consume", await client.call(1, "queue.declare", { exclusive: true }));
+  const { queue } = await client.call(1, "queue.declare", { exclusive: true });
+  await client.call(1, "basic.consume", { queue });
   const [{ name }] = await json(`GET vhosts/${vhost}/connections`);
   const details = { name, vhost, state: "running", channels: 1, channel_max: 7, frame_max: 8_192, timeout: 600 };
   assert.deepEqual(await json(`GET vhosts/${vhost}/connections?columns=${Object.keys(details)}`), [details]);
@@ -56,6 +57,23 @@ test("an exchange shows its policy, a virtual host its metadata, and a wrong met
   const metadata = { description: "", tags: ["a"], default_queue_type: "classic" };
   assert.deepEqual((await json(`GET vhosts/${vhost}`)).metadata, metadata);
   assert.deepEqual((await api(`POST queues/${vhost}/q`)).allow, "GET, PUT, DELETE");
+});
+
+test("policies are listed by priority, and permissions by virtual host", async () => {
+  const vhosts = [await newVhost(), await newVhost()].sort();
+  for (const [priority, name] of ["b", "a"].entries()) {
+    await api(`PUT policies/${vhosts[0]}/${name}`, { pattern: "x", priority, definition: { expires: 1_000 } });
+    await api(`PUT users/${name}`, {});
+    await api(`PUT permissions/${vhosts[priority]}/${name}`, { configure: "", write: "", read: "" });
+  }
+  assert.deepEqual(await json(`GET policies/${vhosts[0]}?columns=name`), [{ name: "b" }, { name: "a" }]);
+  assert.deepEqual(await json("GET permissions?columns=user"), [{ user: "b" }, { user: "a" }]);
+});
+
+test("the health checks of listeners name what they have found", async () => {
+  assert.deepEqual(await json(`GET health/checks/port-listener/${port}`), { status: "ok", port });
+  assert.deepEqual((await json("GET health/checks/port-listener/1")).ports.at(-1), port);
+  assert.deepEqual((await json("GET health/checks/protocol-listener/amqp")).protocols, ["amqp", "http"]);
 });
 
 test("a get of no message is no error, even for a stream", async () => {
