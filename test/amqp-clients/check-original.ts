@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { findDifferences, searchOf } from "../support/finder/find-differences.js";
 import type { Subject } from "../support/finder/subject.js";
+import { STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
 import { type Brokers, ORIGINAL } from "./original/broker.js";
 import { episodeSubject } from "./original/episodes/episode-subject.js";
@@ -18,6 +19,8 @@ const [originalPort = 0, ...quirePorts] = await freePorts(4);
 const flagsOf = (nodeId: number): string[] => [
   ...["--amqp-management-listen", `127.0.0.1:${quirePorts[nodeId - 1]}`],
   ...["--auth-mode", "optional", "--auth-allow-plaintext", "true"],
+  // A stall of the machine would otherwise end the exclusive queues.
+  ...STEADY_LEADERS,
 ];
 
 const startRabbitmq = (): Promise<RabbitmqNode> =>

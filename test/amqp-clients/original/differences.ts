@@ -83,7 +83,7 @@ export const DIFFERENCES: DifferenceList = {
   introduction:
     "The original is one node of RabbitMQ 4.2.5, with its plugins for management and consistent hashing. " +
     "Quire has three brokers with optional logins. Both have their default settings otherwise.",
-  rows: [...MESSAGING_ROWS, ...EPISODE_ROWS, ...MANAGEMENT_ROWS, ...NOT_GENERATED].sort(
+  rows: [...new Set([...MESSAGING_ROWS, ...EPISODE_ROWS, ...MANAGEMENT_ROWS, ...NOT_GENERATED])].sort(
     (a, b) => isOfApi(a) - isOfApi(b) || a.area.localeCompare(b.area, "en"),
   ),
 };

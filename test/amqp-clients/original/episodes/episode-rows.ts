@@ -1,6 +1,7 @@
 /** The rows of the manual's list that episodes meet. */
 import type { Difference } from "../../../support/finder/difference.js";
-import { fieldAt } from "../management/step.js";
+import { fieldAt } from "../field-at.js";
+import { INTERNAL_ERROR_ROW } from "../internal-error-row.js";
 import type { Episode } from "./episode-subject.js";
 
 const IDENTITY = /^start\.serverProperties\.(cluster_name|copyright|information|platform|product|version)$/;
@@ -53,11 +54,5 @@ export const EPISODE_ROWS: readonly Difference<Episode>[] = [
       /^(hasChangedProperties$|deliveries\.(properties\.|headers\.(?!x-stream-offset)))/.test(field) &&
       fieldAt(answers.quire, "hasChangedProperties") === false,
   },
-  {
-    area: "Errors",
-    inQuire: "A refusal has its proper code where RabbitMQ closes the connection with 541, or without any code.",
-    reason: "RabbitMQ does so for some invalid values, such as an empty `x-stream-offset`.",
-    covers: ({ field, original, quire }) =>
-      field === "closed.replyCode" && (original === 541 || original === 0) && [406, 503, 530].includes(Number(quire)),
-  },
+  INTERNAL_ERROR_ROW,
 ];

@@ -2,6 +2,7 @@ import type { Method } from "../../../../src/protocols/amqp/listener/codec/metho
 import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
 import { methodOf } from "../../../protocols/amqp/support/raw-client.js";
 import type { Dice } from "../../../support/finder/dice.js";
+import { fieldAt } from "../field-at.js";
 import { messageProperties } from "../random-values.js";
 import { padded } from "../renamed.js";
 import * as bodies from "./bodies.js";
@@ -11,7 +12,6 @@ import {
   CLIENT_CHANNEL,
   CLIENT_CONNECTION,
   EXCHANGES,
-  fieldAt,
   HOME,
   KEY_OF,
   type Operation,

@@ -28,10 +28,8 @@ const LEFT_OUT: Readonly<Record<string, readonly string[]>> = {
   vhosts: words(`${TRAFFIC} cluster_state protected_from_deletion`),
   users: words("password_hash hashing_algorithm"),
   whoami: ["is_internal_user"],
-  health: ["ports"],
   definitions: words(`rabbit_version rabbitmq_version product_version explanation original_cluster_name
-    metadata description limits global_parameters topic_permissions vhosts.metadata vhosts.limits
-    vhosts.description vhosts.tags vhosts.default_queue_type`),
+    metadata description limits global_parameters topic_permissions vhosts.limits`),
 };
 
 /** Of nodes and the overview, RabbitMQ has about a hundred fields on Erlang and its storage. Quire has these. */

@@ -1,11 +1,14 @@
 /** The rows of the manual's list that are about the management API. */
+
 import { isDeepStrictEqual } from "node:util";
 import { fieldOf, stringOf } from "../../../../src/protocols/amqp/model/field-table.js";
 import type { Difference } from "../../../support/finder/difference.js";
 import type { Mismatch } from "../../../support/finder/mismatch.js";
+import { fieldAt } from "../field-at.js";
+import { INTERNAL_ERROR_ROW } from "../internal-error-row.js";
 import { isLeftOut } from "./left-out.js";
 import type { Model } from "./model.js";
-import { fieldAt, HOME, type Request, type Step } from "./step.js";
+import { HOME, type Request, type Step } from "./step.js";
 
 interface Row extends Difference<Step> {
   /** Whether the step is left out, because the brokers would differ afterwards without a sign in their answers. */
@@ -43,11 +46,12 @@ const isRefusedFor = (reasons: readonly RegExp[], { answers }: Found): boolean =
   reasons.some((reason) => reason.test(reasonOf(answers.original)));
 
 export const MANAGEMENT_ROWS: readonly Row[] = [
+  INTERNAL_ERROR_ROW,
   {
     area: "API: errors",
     inQuire:
       "`reason` is always a text, and `error` has one value for each status. A missing user, virtual host, queue or " +
-      "exchange in the path gives 404, where RabbitMQ also answers 400 or an empty list. An invalid request gives " +
+      "exchange in the path gives 404, where RabbitMQ also answers 400 or a list. An invalid request gives " +
       "4xx, where RabbitMQ can fail with 500, and a forbidden publish or virtual host gives 401. Of two faults in a " +
       "request, either may be reported.",
     reason: "The status tells a script what is wrong.",
@@ -59,12 +63,13 @@ export const MANAGEMENT_ROWS: readonly Row[] = [
         (field === "json.error" &&
           /^(not_found and Object Not Found|(invalid_pag|page_out)\w+ and bad_request)$/.test(names)) ||
         (hasStatuses(found, /400/, /404/) && /(vhost|user)_not_found|no_such_user/.test(reasonOf(answers.original))) ||
-        (hasStatuses(found, /200/, /404/) && isDeepStrictEqual(fieldAt(answers.original, "json"), [])) ||
+        (routeOf(found).includes("bindings") &&
+          hasStatuses(found, /200/, /404/) &&
+          hasOnlyDefaultBinding(fieldAt(answers.original, "json"))) ||
         (hasStatuses(found, /405/, /405/) && /^(json|headers\.contentType)$/.test(field)) ||
         (field === "headers.authenticate" && quire === "Basic" && fieldAt(found.step, "auth") !== undefined) ||
         (hasStatuses(found, /400/, /401/) && reasonOf(answers.original).includes("403 ACCESS_REFUSED")) ||
-        (hasStatuses(found, /40[14]/, /400/) &&
-          /it must be|not (a )?JSON|in the path must/.test(reasonOf(answers.quire))) ||
+        (hasStatuses(found, /40[14]/, /400/) && /must be|not (a )?JSON/.test(reasonOf(answers.quire))) ||
         (hasStatuses(found, /404/, /401/) && reasonOf(answers.quire).includes("may not describe vhost")) ||
         hasStatuses(found, /500/, /^4/)
       );
@@ -193,12 +198,13 @@ export const MANAGEMENT_ROWS: readonly Row[] = [
       "Fields about Erlang, memory, storage, certificates and sockets are left out, as are `null` values, password " +
       "hashes, a queue's `consumer_details` and members, and `user_who_performed_action`. " +
       "[left-out.ts](test/amqp-clients/original/management/left-out.ts) lists them. " +
-      "An empty object is `{}`, not `[]`, and a limit of -1 is not listed.",
+      "An empty object is `{}`, not `[]`, a void header is `null`, and a limit of -1 is not listed.",
     reason: "Quire reports no value that it does not know.",
     covers(found) {
       const { field, original, quire } = found;
       if (/\.(properties|effective_policy_definition)$/.test(field))
         return isDeepStrictEqual([original ?? [], quire], [[], {}]);
+      if (field.startsWith("json.properties.headers.") && original === "undefined") return quire === null;
       if (field === "json.product_name") return quire === "Quire";
       if (field === "json.protocols") return String(original).replace("clustering,", "") === String(quire);
       if (field === "json.global_prefetch_count") return original === undefined && quire === 0;
@@ -208,6 +214,14 @@ export const MANAGEMENT_ROWS: readonly Row[] = [
         (original === null || isLeftOut(routeOf(found), ownField(found)))
       );
     },
+  },
+  {
+    area: "API: definitions",
+    inQuire: "An exported virtual host has only the details that were set, both in `metadata` and beside it.",
+    reason: "An import into RabbitMQ or Quire gives the same virtual host.",
+    covers: ({ field, original, quire }) =>
+      /^json\.vhosts\.(metadata|description|tags|default_queue_type)/.test(field) &&
+      (original === undefined || (quire === undefined && isDefault(original))),
   },
   {
     area: "API: arguments",
@@ -293,6 +307,13 @@ export const MANAGEMENT_ROWS: readonly Row[] = [
     covers: ({ field, original, quire }) => field === "json.consumer_timeout" && original === 1_800_000 && quire === 0,
   },
 ];
+
+/** RabbitMQ lists the binding to the default exchange even for a missing queue. */
+const hasOnlyDefaultBinding = (json: unknown): boolean =>
+  Array.isArray(json) && json.length <= 1 && json.every((item) => fieldAt(item, "source") === "");
+
+const isDefault = (detail: unknown): boolean =>
+  typeof detail === "object" ? Object.values(Object(detail)).every(isDefault) : detail === "" || detail === "classic";
 
 const isLong = (name: unknown): boolean => String(name).length > 200;
 

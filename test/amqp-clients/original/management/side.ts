@@ -3,12 +3,12 @@ import { METHODS, type MethodKind } from "../../../../src/protocols/amqp/listene
 import { Closed, type RawClient, type Received } from "../../../protocols/amqp/support/raw-client.js";
 import { type ApiAnswer, type Broker, callApi, dial, mustCall } from "../broker.js";
 import { comparable, inAnyOrder } from "../comparable.js";
+import { fieldAt } from "../field-at.js";
 import { MATCH, renamed } from "../renamed.js";
 import { steadyJson, withoutHash } from "./steady.js";
 import {
   CLIENT_CONNECTION,
   DEAD,
-  fieldAt,
   KEY_OF,
   type Operation,
   OTHER_VHOSTS,

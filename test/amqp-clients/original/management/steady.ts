@@ -1,8 +1,9 @@
 /** Removes from the JSON of the API what depends on time, on the machine, or on other sequences. */
-import { fieldAt, type Request } from "./step.js";
+import { fieldAt } from "../field-at.js";
+import type { Request } from "./step.js";
 
 /** Only the type of these fields is compared. */
-const VARYING = new Set(["node", "rate", "connected_at", "time", "rabbitmq_version", "product_version"]);
+const VARYING = new Set(["node", "rate", "connected_at", "time", "ports", "rabbitmq_version", "product_version"]);
 /** These describe the whole cluster, which other sequences use too. Only their form is compared. */
 const SHARED = new Set(["GET overview", "GET nodes", "GET cluster-name"]);
 
@@ -44,7 +45,7 @@ const portOf = (item: unknown): unknown =>
   fieldAt(item, "connection_details", "peer_port") ??
   fieldAt(item, "channel_details", "peer_port");
 
-/** Connections are listed in the order of their generated names, and definitions in no order. */
+/** Connections are listed in the order of their generated names, and definitions and limits in no order. */
 const sortedBy = (items: readonly unknown[], keyOf: (item: unknown) => string): unknown[] =>
   items.toSorted((a, b) => Number(keyOf(a) > keyOf(b)) - Number(keyOf(a) < keyOf(b)));
 
@@ -71,6 +72,7 @@ export function steadyJson({ route, at }: Request, json: unknown, own: Own): unk
     return steadyValue(lists, own);
   }
   if (!Array.isArray(json)) return steadyValue(json, own);
+  if (route.includes("limits")) return steadyValue(sortedBy(ownItems(json), identityOf), own);
   if (!/connections|channels|consumers/.test(route)) return steadyValue(ownItems(json), own);
   // RabbitMQ's list of a user's connections has no ports.
   if (route.includes("username"))

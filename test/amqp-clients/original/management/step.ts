@@ -57,7 +57,3 @@ export const CLIENT_CHANNEL = `${CLIENT_CONNECTION} (1)`;
 export const KEY_OF = "<the key of> ";
 
 export const verbOf = ({ route }: Request): string => route.slice(0, route.indexOf(" "));
-
-/** Returns a field of JSON whose form is unknown. */
-export const fieldAt = (json: unknown, ...path: readonly string[]): unknown =>
-  path.reduce((value, key) => Reflect.get(Object(value), key), json);

@@ -4,6 +4,7 @@ import { queueRulesOf } from "../../../../src/protocols/amqp/model/queue-rules.j
 import { keysIn } from "../../../../src/protocols/amqp/model/routing-keys.js";
 import type { QueueRules } from "../../../../src/protocols/amqp/model/topology.js";
 import type { Difference } from "../../../support/finder/difference.js";
+import { fieldAt } from "../field-at.js";
 import type { Model, QueueModel } from "./model.js";
 import { connectionOf, type Operation, type Style } from "./operation.js";
 
@@ -17,12 +18,13 @@ interface Case extends Operation, Style {
   argument(name: string): string | undefined;
 }
 
-interface Exclusion extends Difference {
-  excludes(operation: Case): boolean;
+interface Row extends Difference<Operation> {
+  /** Whether the operation is left out, because the queues would differ afterwards. */
+  readonly excludes?: (operation: Case) => boolean;
 }
 
 /** The rows of the manual's list that are about messaging. */
-export const MESSAGING_ROWS: readonly Exclusion[] = [
+export const MESSAGING_ROWS: readonly Row[] = [
   {
     area: "Queue types",
     inQuire:
@@ -106,6 +108,13 @@ export const MESSAGING_ROWS: readonly Exclusion[] = [
     },
   },
   {
+    area: "Confirms",
+    inQuire: "A `basic.nack` for one message has neither `multiple` nor `requeue`. RabbitMQ sets both.",
+    reason: "Both forms refuse the same message, and `requeue` means nothing to a publisher.",
+    covers: ({ field, original, parents }) =>
+      /\.(multiple|requeue)$/.test(field) && original === true && fieldAt(parents.quire, "kind") === "basic.nack",
+  },
+  {
     area: "Transactions",
     inQuire: "If a full queue rejects a message, the whole commit fails. RabbitMQ commits the rest.",
     reason: "A commit is atomic.",
@@ -114,7 +123,7 @@ export const MESSAGING_ROWS: readonly Exclusion[] = [
 ];
 
 /** RabbitMQ's own answer depends on a race. */
-const UNDETERMINED: Readonly<Record<string, Exclusion["excludes"]>> = {
+const UNDETERMINED: Readonly<Record<string, (operation: Case) => boolean>> = {
   "The channels of a closing connection end in any order, so one can get the messages that another returns.": (each) =>
     each.takes && queuesInUse(each, (other) => other !== each.channel).includes(nameOf(each)),
   "The dead letters of two queues reach a third one in any order.": (each) =>
@@ -153,5 +162,5 @@ export function isExcluded(operation: Operation, model: Model, style: Style): bo
   };
   const takes = method.kind === "basic.get" || method.kind === "basic.consume";
   const each = { ...operation, ...style, model, queue: model.queues.get(nameOf(operation)), takes, argument };
-  return MESSAGING_ROWS.some((row) => row.excludes(each)) || Object.values(UNDETERMINED).some((races) => races(each));
+  return MESSAGING_ROWS.some((row) => row.excludes?.(each)) || Object.values(UNDETERMINED).some((races) => races(each));
 }

@@ -5,7 +5,7 @@ import { type Match, onBoth, type Subject, type UntilAgreed } from "../../../sup
 import { WAIT_MS_MAX } from "../../../support/until.js";
 import { type Brokers, commandOf, ORIGINAL } from "../broker.js";
 import { MATCH, renamed } from "../renamed.js";
-import { isExcluded } from "./exclusions.js";
+import { isExcluded, MESSAGING_ROWS } from "./exclusions.js";
 import { Generator } from "./generator.js";
 import { Model } from "./model.js";
 import { type Names, namesOf, type Operation, type Style, styleOf } from "./operation.js";
@@ -18,8 +18,7 @@ const INERT = /\.(bind|select|qos)$/;
 export const messagingSubject = (brokers: Brokers): Subject<Operation> => ({
   original: ORIGINAL,
   command: commandOf("messaging"),
-  // The rows about messaging exclude operations instead, because the queues would differ afterwards.
-  differences: [],
+  differences: MESSAGING_ROWS,
   begin: (seed, name) => new MessagingMatch(brokers, styleOf(seed), name).open(),
   kindOf: ({ method }) => method.kind,
 });
