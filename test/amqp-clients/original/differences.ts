@@ -25,7 +25,7 @@ const NOT_GENERATED: readonly Difference[] = [
   {
     area: "Priorities",
     inQuire: "[Priorities](docs/reference/amqp.md#priorities) are strict, even in a quorum queue.",
-    reason: "RabbitMQ 4.3 does the same. Release 4.2 mixes two levels.",
+    reason: "RabbitMQ 4.3 does the same, whereas RabbitMQ 4.2 mixes two levels.",
   },
   {
     area: "`if-empty`",

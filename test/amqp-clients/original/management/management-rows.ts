@@ -35,7 +35,7 @@ const SUCCESS = /^2/;
 /** RabbitMQ's reasons for refusing what Quire accepts. */
 const LOOSE_ARGUMENT = [
   /(invalid|inequivalent) arg 'x-(queue-(mode|version|leader-locator)|stream-filter|max-in-memory)/,
-  /inequivalent arg 'x-dead-letter-strategy/,
+  /(invalid|inequivalent) arg 'x-dead-letter-strategy/,
 ];
 const LOOSE_INPUT = [
   /not_boolean",null|null_not_allowed|not_int|not_base64/,
@@ -193,6 +193,16 @@ export const MANAGEMENT_ROWS: readonly Row[] = [
     },
   },
   {
+    area: "API: users",
+    inQuire: "The tag `monitoring` shows only the virtual hosts in which the user has permissions.",
+    reason: "It grants no more than `management`. Use `quire rule allow` for the rest.",
+    covers: (found) =>
+      routeOf(found) === "GET vhosts" &&
+      found.field === "json" &&
+      fieldAt(found.step, "auth") !== undefined &&
+      Number(fieldAt(found.original, "length")) > Number(fieldAt(found.quire, "length")),
+  },
+  {
     area: "API: fields",
     inQuire:
       "Fields about Erlang, memory, storage, certificates and sockets are left out, as are `null` values, password " +
@@ -226,7 +236,7 @@ export const MANAGEMENT_ROWS: readonly Row[] = [
   {
     area: "API: arguments",
     inQuire: "A classic queue shows the arguments that were declared. RabbitMQ adds `x-queue-type`.",
-    reason: "Terraform would replace a queue whose arguments differ from its file.",
+    reason: "Tools that compare the arguments with their files see no drift.",
     covers: ({ field, original, quire }) =>
       field.endsWith("arguments.x-queue-type") && original === "classic" && quire === undefined,
   },
