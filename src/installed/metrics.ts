@@ -1,6 +1,5 @@
 import { coreMetrics, type MetricTable } from "../base/metrics/metrics.js";
 import { amqpMetrics } from "../protocols/amqp/model/amqp-metrics.js";
-import { rabbitmqMetrics } from "../protocols/amqp/model/rabbitmq-metrics.js";
 import { kafkaMetrics } from "../protocols/kafka/model/kafka-metrics.js";
 import { mqttMetrics } from "../protocols/mqtt/model/mqtt-metrics.js";
 import { rocketmqMetrics } from "../protocols/rocketmq/model/rocketmq-metrics.js";
@@ -9,7 +8,6 @@ import { rocketmqMetrics } from "../protocols/rocketmq/model/rocketmq-metrics.js
 export const installedMetrics = {
   ...coreMetrics,
   ...amqpMetrics,
-  ...rabbitmqMetrics,
   ...kafkaMetrics,
   ...mqttMetrics,
   ...rocketmqMetrics,

@@ -1,3 +1,5 @@
+import { rabbitmqMetrics } from "./rabbitmq-metrics.js";
+
 /** The metrics of AMQP. */
 export const amqpMetrics = {
   quire_amqp_queue_messages: {
@@ -44,4 +46,5 @@ export const amqpMetrics = {
     labels: [],
     help: "AMQP connections whose publishes are blocked, by a full disk or a long wait.",
   },
+  ...rabbitmqMetrics,
 } as const;
