@@ -50,7 +50,7 @@ export const MANAGEMENT_ROWS: readonly Row[] = [
   {
     area: "API: errors",
     inQuire:
-      "`reason` is always a text, and `error` has one value for each status. A missing user, virtual host, queue or " +
+      "`reason` is always a text, and `error` is the same for every 400 or 404. A missing user, virtual host, queue or " +
       "exchange in the path gives 404, where RabbitMQ also answers 400 or a list. An invalid request gives " +
       "4xx, where RabbitMQ can fail with 500, and a forbidden publish or virtual host gives 401. Of two faults in a " +
       "request, either may be reported.",

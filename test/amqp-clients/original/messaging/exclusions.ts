@@ -95,7 +95,7 @@ export const MESSAGING_ROWS: readonly Row[] = [
       "They are delivered at least once, whatever `x-dead-letter-strategy` says. While a target rejects them, " +
       "they are held back and `quire cluster status` reports it. Without a dead-letter exchange, messages over the " +
       "delivery limit are kept; see `quire queue dead list`.",
-    reason: "RabbitMQ drops these messages.",
+    reason: "RabbitMQ can drop these messages.",
     excludes: (each) => each.isChained && rejects(each),
   },
   {
