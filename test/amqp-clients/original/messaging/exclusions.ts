@@ -74,7 +74,8 @@ export const MESSAGING_ROWS: readonly Row[] = [
       const declaration = method.kind === "basic.publish" ? model.queues.get(method.routingKey)?.declaration : method;
       if (declaration?.kind !== "queue.declare") return false;
       const rules = rulesOf({ declaration });
-      return dropsHead(rules) && (rules.messageTtlMs === 0 || content?.properties.expiration === "0");
+      const expiresAtOnce = rules.messageTtlMs === 0 || content?.properties.expiration === "0";
+      return dropsHead(rules) && (expiresAtOnce || rules.priorityMax > 0);
     },
   },
   {
@@ -154,6 +155,10 @@ function mayHoldSeveral(each: Case): boolean {
   return isUnlimited || model.channels.some(({ queues }) => queues.includes(nameOf(each)));
 }
 
+/** The row of the episodes on the deliveries of a dead letter, which can return to a quorum queue. */
+const carriesDeliveryCount = ({ isChained, argument }: Case): boolean =>
+  isChained && argument("x-queue-type") === "quorum" && Boolean(argument("x-dead-letter-exchange"));
+
 export function isExcluded(operation: Operation, model: Model, style: Style): boolean {
   const { method } = operation;
   const argument = (name: string): string | undefined => {
@@ -162,5 +167,6 @@ export function isExcluded(operation: Operation, model: Model, style: Style): bo
   };
   const takes = method.kind === "basic.get" || method.kind === "basic.consume";
   const each = { ...operation, ...style, model, queue: model.queues.get(nameOf(operation)), takes, argument };
+  if (carriesDeliveryCount(each)) return true;
   return MESSAGING_ROWS.some((row) => row.excludes?.(each)) || Object.values(UNDETERMINED).some((races) => races(each));
 }
