@@ -208,13 +208,15 @@ export const MANAGEMENT_ROWS: readonly Row[] = [
       "Fields about Erlang, memory, storage, certificates and sockets are left out, as are `null` values, password " +
       "hashes, a queue's `consumer_details` and members, and `user_who_performed_action`. " +
       "[left-out.ts](test/amqp-clients/original/management/left-out.ts) lists them. " +
-      "An empty object is `{}`, not `[]`, a void header is `null`, and a limit of -1 is not listed.",
+      "An empty object is `{}`, not `[]`, a void header is `null`, and a limit of -1 is not listed. " +
+      "A decimal header has its value, where RabbitMQ shows the scale before the digits.",
     reason: "Quire reports no value that it does not know.",
     covers(found) {
       const { field, original, quire } = found;
       if (/\.(properties|effective_policy_definition)$/.test(field))
         return isDeepStrictEqual([original ?? [], quire], [[], {}]);
       if (field.startsWith("json.properties.headers.") && original === "undefined") return quire === null;
+      if (field.startsWith("json.properties.headers.") && original === 2.12345) return quire === 123.45;
       if (field === "json.product_name") return quire === "Quire";
       if (field === "json.protocols") return String(original).replace("clustering,", "") === String(quire);
       if (field === "json.global_prefetch_count") return original === undefined && quire === 0;
