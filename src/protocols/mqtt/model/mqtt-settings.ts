@@ -207,6 +207,17 @@ const settings = {
     lengthMax: 255,
     doc: "AMQP exchange that gets the messages of MQTT clients and passes its own to them, usually `amq.topic`.",
   }),
+  dottedFilters: formerly(
+    yesOrNo({
+      default: true,
+      doc: "Whether an MQTT filter with a dot gets the messages from AMQP that it gets in RabbitMQ.",
+    }),
+    {
+      changedIn: "0.5",
+      value: false,
+      change: "With `mqtt.exchange`, an MQTT filter with a dot, such as `spBv1.0/#`, also gets messages from AMQP.",
+    },
+  ),
   vhost: text({
     default: "/",
     lengthMin: 1,

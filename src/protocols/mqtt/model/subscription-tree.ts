@@ -1,5 +1,6 @@
 import { FilterTree } from "./filter-tree.js";
 import type { StoredMessage } from "./message.js";
+import type { MqttConfig } from "./mqtt-settings.js";
 import { sizeProblem } from "./names.js";
 
 /**
@@ -17,9 +18,12 @@ export class SubscriptionTree<Value> {
   readonly #tree = new FilterTree<Value>();
   /** The filters with dots, by their `crossedFilterOf`. Undefined without `mqtt.exchange`. */
   readonly #dotted: FilterTree<Set<string>> | undefined;
+  /** `dottedFilters` can change while the broker runs, so `#dotted` is kept either way. */
+  readonly #config: MqttConfig;
 
-  constructor({ exchange }: { readonly exchange: string }) {
-    this.#dotted = exchange === "" ? undefined : new FilterTree();
+  constructor(config: MqttConfig) {
+    this.#config = config;
+    this.#dotted = config.exchange === "" ? undefined : new FilterTree();
   }
 
   get isEmpty(): boolean {
@@ -47,8 +51,9 @@ export class SubscriptionTree<Value> {
   /** Returns the values of all matching filters. */
   match({ name, hasCrossed }: Pick<StoredMessage, "name" | "hasCrossed">): Value[] {
     const found = this.#tree.match(name);
+    if (hasCrossed !== true || this.#dotted === undefined || !this.#config.dottedFilters) return found;
     // A name from AMQP has no dot, so no filter is found twice.
-    if (hasCrossed !== true || this.#dotted === undefined || name.includes(".")) return found;
+    if (name.includes(".")) return found;
     for (const filters of this.#dotted.match(name))
       for (const filter of filters) found.push(this.#tree.get(filter) as Value);
     return found;
