@@ -103,7 +103,7 @@ export const textOf = (error: unknown): string =>
     : "the broker has failed; see its log";
 
 /** The return codes of a CONNACK in MQTT 3.1.1. Other failures close the connection without one. */
-export const RETURN_CODES: Readonly<Record<number, number>> = {
+const RETURN_CODES: Readonly<Record<number, number>> = {
   [Code.unsupportedVersion]: 1,
   [Code.invalidClientId]: 2,
   [Code.unspecified]: 3,
@@ -112,3 +112,12 @@ export const RETURN_CODES: Readonly<Record<number, number>> = {
   [Code.badCredentials]: 4,
   [Code.notAuthorized]: 5,
 };
+
+/**
+ * Returns the code for a client of MQTT 3.1.1, or undefined. That version has no code for a will that cannot be
+ * stored. The client would take a closed socket for a failure of the network, so it gets "not authorized".
+ */
+export function returnCodeOf(error: unknown): number | undefined {
+  const isAboutWill = error instanceof QuireError && ["INVALID_NAME", "RECORD_TOO_LARGE"].includes(error.reason);
+  return RETURN_CODES[isAboutWill ? Code.notAuthorized : codeOf("connack", error)];
+}

@@ -29,11 +29,11 @@ export function textRefusal(kind: "name" | "filter", text: string): QuireError |
 }
 
 /** A bridge reports its state below this prefix, also with its will. */
-const BRIDGE_STATES = "$SYS/broker/connection/";
+export const BRIDGE_STATES = "$SYS/broker/connection/";
 
 /** Tools trust the rest of `$SYS` to come from the broker, and nobody could subscribe to a name below `$share`. */
 const isReserved = (name: string): boolean =>
-  name.startsWith("$share/") || (name.startsWith("$SYS/") && !name.startsWith(BRIDGE_STATES));
+  name.startsWith("$") && (name.startsWith("$share/") || (name.startsWith("$SYS/") && !name.startsWith(BRIDGE_STATES)));
 
 export function nameRefusal({ mqttBroker }: MqttRouting, name: string): QuireError | undefined {
   if (mqttBroker.config.strictMessages && UNWANTED_CHARACTER.test(name)) {

@@ -6,7 +6,7 @@ import { type Connect, Head, type Version } from "../codec/packets.js";
 import type { Properties } from "../codec/properties.js";
 import { type EncodedPublish, encodeControl, encodePublish, type SharedEncodings } from "../codec/write-packet.js";
 import { packetLimits } from "../packet-limits.js";
-import { Code, codeOf, MqttRefusal, RETURN_CODES, textOf } from "../reason-codes.js";
+import { Code, codeOf, MqttRefusal, returnCodeOf, textOf } from "../reason-codes.js";
 import type { Output } from "./output.js";
 
 const idBytes = (packetId: number): number[] => [packetId >> 8, packetId & 0xff];
@@ -59,7 +59,7 @@ export class Sender {
   }
 
   refuseConnect(error: unknown): void {
-    const code = this.version === 5 ? codeOf("connack", error) : RETURN_CODES[codeOf("connack", error)];
+    const code = this.version === 5 ? codeOf("connack", error) : returnCodeOf(error);
     if (code !== undefined) this.#control(Head.connack, [0, code], error);
   }
 

@@ -9,7 +9,7 @@ import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { ConnectionId, Will } from "../../state/sessions/steps.js";
 import type { CoordinatorParts } from "../coordinator/coordinators.js";
 import { type Connected, coordinatorOf, pendingPublishOf } from "../coordinator-notes.js";
-import { dropsDenied } from "../drops-denied.js";
+import { dropsDenied, isDenial } from "../drops-denied.js";
 import { nameRefusal, preparedHome, sizeRefusal, storablePacketBytes, tooLarge } from "../message-checks.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import type { Session, SessionClient, SessionRequest, Sessions } from "../session-port.js";
@@ -22,6 +22,7 @@ import type { HostParts } from "./session-parts.js";
 import { SourceWaitlists } from "./source-waitlists.js";
 import { Stalls } from "./stalls.js";
 import { type SysOptions, SysReporter } from "./sys-reporter.js";
+import { UnservedRequests } from "./unserved-requests.js";
 
 /** A CONNECT that has passed its checks. */
 interface Arrival {
@@ -39,6 +40,7 @@ export class Host implements Sessions, HostParts {
   readonly waitlists: SourceWaitlists;
   readonly stalls = new Stalls();
   readonly sys: SysReporter;
+  readonly unserved: UnservedRequests;
   readonly wire = { packetsIn: 0, packetsOut: 0, bytesIn: 0, bytesOut: 0 };
   readonly memory = { publishingBytes: 0, queued: 0, largeSessionBytes: 0 };
   readonly traffic: HostParts["traffic"] = { received: [0, 0, 0], delivered: [0, 0, 0] };
@@ -54,6 +56,7 @@ export class Host implements Sessions, HostParts {
     this.fanOut = new FanOut(routing);
     this.waitlists = new SourceWaitlists(routing);
     this.sys = new SysReporter(this, sys);
+    this.unserved = new UnservedRequests(routing);
   }
 
   get shortenedDeliveries(): Counter {
@@ -156,12 +159,11 @@ export class Host implements Sessions, HostParts {
     if (bytes > mqttLimits.willBytes) throw tooLarge(bytes, mqttLimits.willBytes, "for a will; shorten it");
     const refusal =
       nameRefusal(this.routing, name) ?? sizeRefusal(this.routing, await preparedHome(this.routing, name), bytes);
-    if (refusal !== undefined) throw refusal;
     try {
+      if (refusal !== undefined) throw refusal;
       await access.require("write", name);
     } catch (thrown) {
-      if (!(thrown instanceof QuireError && thrown.reason === "PERMISSION_DENIED" && dropsDenied(this.routing)))
-        throw thrown;
+      if (!(thrown instanceof QuireError && isDenial(thrown, name) && dropsDenied(this.routing))) throw thrown;
       this.routing.mqtt.dropped.count("denied_publish", 1, { clientId, why: thrown.message });
       return undefined;
     }

@@ -151,8 +151,11 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
     void this.#change(packets, (subscriptions) =>
       subscriptions.subscribe(requests, (outcomes) => {
         done(outcomes);
-        for (const [at, request] of requests.entries())
-          if (typeof outcomes[at] === "number" && matchesSys(request.filter)) this.#watch(request);
+        for (const [at, request] of requests.entries()) {
+          if (typeof outcomes[at] !== "number") continue;
+          this.host.unserved.subscribed(this.clientId, request.filter);
+          if (matchesSys(request.filter)) this.#watch(request);
+        }
       }),
     );
   }

@@ -9,13 +9,14 @@ import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { IncomingMessage } from "../../state/sessions/steps.js";
 import { pendingPublishOf } from "../coordinator-notes.js";
 import type { ExchangeLink } from "../crossing/exchange-link.js";
-import { dropsDenied } from "../drops-denied.js";
+import { dropsDenied, isDenial } from "../drops-denied.js";
 import type { Source } from "../mappings-port.js";
 import { nameRefusal, preparedHome, propertiesRefusal, sizeRefusal, tooLarge } from "../message-checks.js";
 import { expected } from "../retrying.js";
 import { ExchangeWaitlist } from "./exchange-waitlist.js";
 import type { SessionParts } from "./session-parts.js";
 import type { WaitlistRecord, WaitlistWriter } from "./source-waitlists.js";
+import { CONTROL_PREFIX } from "./unserved-requests.js";
 
 interface Publish extends WaitlistRecord {
   readonly message: Message;
@@ -86,6 +87,7 @@ export class Publisher implements WaitlistWriter {
     const record = recordOfMessage(message, clientId, this.#timestampOf(message));
     const bytes = bytesOfRecord(record);
     const packetId = message.qos === 2 ? givenId : 0;
+    if (message.name.startsWith(CONTROL_PREFIX)) host.unserved.commanded(clientId, message.name);
     this.#count(bytes + MESSAGE_BYTES);
     this.#waiting.push({
       record,
@@ -351,11 +353,10 @@ export class Publisher implements WaitlistWriter {
    * Whether a refused message is dropped, instead of ending the connection. A client repeats a message that has cost
    * its connection, and would never get to its next one.
    */
-  #drops({ name, qos }: Message, { reason }: QuireError): boolean {
+  #drops({ name, qos }: Message, refusal: QuireError): boolean {
     const { host, client } = this.#session;
-    const isDenied = reason === "PERMISSION_DENIED" || (reason === "INVALID_NAME" && name.startsWith("$"));
     const getsReasonCode = qos > 0 && client.takesProperties;
-    return isDenied && !getsReasonCode && dropsDenied(host.routing);
+    return isDenial(refusal, name) && !getsReasonCode && dropsDenied(host.routing);
   }
 
   #fail(error: QuireError): void {

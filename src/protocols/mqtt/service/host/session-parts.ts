@@ -13,6 +13,7 @@ import type { FanOut } from "./fan-out.js";
 import type { SourceWaitlists } from "./source-waitlists.js";
 import type { Stalls } from "./stalls.js";
 import type { SysReporter } from "./sys-reporter.js";
+import type { UnservedRequests } from "./unserved-requests.js";
 
 /** What the connections of a broker share. */
 export interface HostParts {
@@ -21,6 +22,7 @@ export interface HostParts {
   readonly waitlists: SourceWaitlists;
   readonly stalls: Stalls;
   readonly sys: SysReporter;
+  readonly unserved: UnservedRequests;
   readonly shortenedDeliveries: Counter;
   /** See `mqttLimits.publishingBytesPerBroker`, `queuedPerBroker` and `largeSessionBytesPerBroker`. */
   readonly memory: { publishingBytes: number; queued: number; largeSessionBytes: number };

@@ -1,0 +1,61 @@
+import { shown } from "../../../../base/shown.js";
+import { UNWANTED_CHARACTER } from "../../model/deliverable.js";
+import { isShared, overlap, withoutShare } from "../../model/names.js";
+import { BRIDGE_STATES } from "../message-checks.js";
+import type { MqttRouting } from "../mqtt-routing.js";
+import { matchesSys } from "./sys-subscriptions.js";
+
+const LOG_PERIOD_MS = 3_600_000;
+
+/** Mosquitto's plugins take their commands below this prefix. */
+export const CONTROL_PREFIX = "$CONTROL/";
+
+const REMEDIES = {
+  sharedStatistic: "subscribe without $share, because shared subscriptions get no statistics",
+  noStatistics: "set mqtt.sysIntervalMs above 0",
+  unknownStatistic: "use a statistic that docs/reference/mqtt.md lists, or the Prometheus metrics",
+  unreadableFilter: "remove the control character or noncharacter, which no MQTT topic may have (mqtt.strictMessages)",
+  control: "use `quire user` and `quire rule`, because the command is only stored, like any message",
+};
+
+type Kind = keyof typeof REMEDIES;
+
+/**
+ * Warns of requests that succeed but cannot have the effect that their client expects. Releases have accepted them, so
+ * they are not refused. Each kind is logged at most once an hour.
+ */
+export class UnservedRequests {
+  readonly #routing: MqttRouting;
+  readonly #loggedMs = new Map<Kind, number>();
+
+  constructor(routing: MqttRouting) {
+    this.#routing = routing;
+  }
+
+  subscribed(clientId: string, filter: string): void {
+    const kind = this.#kindOf(filter);
+    if (kind !== undefined) this.#warn(kind, clientId, `the subscription ${shown(filter)} waits in vain`);
+  }
+
+  commanded(clientId: string, name: string): void {
+    this.#warn("control", clientId, `no broker answers the message to ${shown(name)}`);
+  }
+
+  #kindOf(filter: string): Kind | undefined {
+    const { strictMessages, sysIntervalMs } = this.#routing.mqttBroker.config;
+    const plain = withoutShare(filter);
+    if (strictMessages && UNWANTED_CHARACTER.test(plain)) return "unreadableFilter";
+    if (!plain.startsWith("$SYS/")) return undefined;
+    if (!matchesSys(plain)) return overlap(plain, `${BRIDGE_STATES}#`) ? undefined : "unknownStatistic";
+    if (isShared(filter)) return "sharedStatistic";
+    return sysIntervalMs === 0 ? "noStatistics" : undefined;
+  }
+
+  #warn(kind: Kind, clientId: string, why: string): void {
+    const { clock, mqttBroker } = this.#routing;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - (this.#loggedMs.get(kind) ?? -LOG_PERIOD_MS) < LOG_PERIOD_MS) return;
+    this.#loggedMs.set(kind, nowMs);
+    mqttBroker.logger.warn({ clientId, why, remedy: REMEDIES[kind] }, "an MQTT request is accepted but not served");
+  }
+}
