@@ -59,16 +59,29 @@ export const tooLarge = (bytes: number, limit: number, remedy: string): QuireErr
     },
   );
 
-function recordLimitOf({ view, writer }: MqttRouting, topic: string): number {
-  const { recordBytesMax, batchBytesMax } = sizeLimitsFor({ limits: writer.limits, view }, topic);
-  return Math.min(recordBytesMax, batchBytesMax);
+/** The default topic is created at its first use. Until then, the limit that it will get counts. */
+function recordLimitOf(routing: MqttRouting, topic: string): number {
+  const ofBroker = routing.writer.limits;
+  const sizes = sizeLimitsFor({ limits: ofBroker, view: routing.view }, topic);
+  const isUncreated = sizes === ofBroker && topic === DEFAULT_MQTT_TOPIC;
+  const planned = isUncreated ? raisedRecordBytesMax(routing) : undefined;
+  return planned ?? Math.min(sizes.recordBytesMax, sizes.batchBytesMax);
+}
+
+/**
+ * Returns the `recordBytesMax` with which the default topic is created, if it gets one. A client of MQTT 3.1.1 cannot
+ * be told that a message is too large, and sends it again on each connection.
+ */
+export function raisedRecordBytesMax({ mqttBroker: { config } }: MqttRouting): number | undefined {
+  const recordBytesMax = Math.min(limits.largeRecordBytes, config.packetBytesMax + RECORD_OVERHEAD_BYTES);
+  return config.topicTakesPackets && recordBytesMax > limits.recordBytes ? recordBytesMax : undefined;
 }
 
 /**
  * By this much and the client id, a record can be larger than its PUBLISH: by its headers, and by an MQTT topic that an
  * alias replaces.
  */
-export const RECORD_OVERHEAD_BYTES = KIB + mqttLimits.nameBytes;
+const RECORD_OVERHEAD_BYTES = KIB + mqttLimits.nameBytes;
 
 /**
  * The topic with the smallest records decides, because CONNACK has one size for all MQTT topics.

@@ -14,6 +14,13 @@ const ALL_PROPERTIES: PublishOptions = {
   },
 };
 
+test("the first client of a cluster is told the same size as later ones, although the topic is still missing", () =>
+  MqttScenario.run(async (mqtt) => {
+    const first = await mqtt.raw(1, { clientId: "f" });
+    assert.equal(await first.publish("a", fillingPayload(first, "a", { qos: 1 })), 0);
+    assert.equal(first.connack?.properties?.maximumPacketSize, await announcedTo(mqtt));
+  }));
+
 test("a packet of the announced size is stored, and so is a larger one that fits", () =>
   MqttScenario.run(async (mqtt) => {
     const { quire } = mqtt.client;

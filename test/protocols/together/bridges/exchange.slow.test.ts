@@ -92,6 +92,12 @@ test("a filter with a dot gets no message from AMQP while the cluster has the co
   }
 });
 
+test("the first message of a cluster may be as large as later ones, although the topic of MQTT is still missing", async () => {
+  await using stage = await startStage([], 1, ON);
+  assert.ok((await stage.admin.quire.topics()).every(({ name }) => name !== "mqtt"));
+  assert.equal(await send(stage.admin, "firmware", "x".repeat(1.5 * 2 ** 20)), true);
+});
+
 test("each message reaches both sides once and in order, also beside a queue on the topic of MQTT", async () => {
   await using stage = await startStage([], 1, ON);
   const { admin } = stage;

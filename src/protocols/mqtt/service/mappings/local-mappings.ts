@@ -1,7 +1,6 @@
 import { type CallContext, countdown, ownCall } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
 import { features } from "../../../../base/feature-level.js";
-import { limits } from "../../../../base/limits.js";
 import { metadataBehind, metadataNotRead, requireFeature } from "../../../../base/refusals.js";
 import type { TopicRequest } from "../../../../core/cluster/view.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
@@ -9,7 +8,7 @@ import { checkReady, createTopic } from "../../../../server/routing/topics.js";
 import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../model/mapping.js";
 import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import type { Mappings, Source } from "../mappings-port.js";
-import { RECORD_OVERHEAD_BYTES } from "../message-checks.js";
+import { raisedRecordBytesMax } from "../message-checks.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import { MappingIndex } from "./mapping-index.js";
 import { newSources } from "./new-sources.js";
@@ -139,9 +138,8 @@ export class LocalMappings implements Mappings {
   }
 }
 
-/** A client of MQTT 3.1.1 cannot be told that a message is too large, and sends it again on each connection. */
-function defaultTopicOf({ mqttBroker: { config } }: MqttRouting): TopicRequest {
-  const recordBytesMax = Math.min(limits.largeRecordBytes, config.packetBytesMax + RECORD_OVERHEAD_BYTES);
-  const isRaised = config.topicTakesPackets && recordBytesMax > limits.recordBytes;
-  return { name: DEFAULT_MQTT_TOPIC, partitions: 1, ...(isRaised && { settings: { recordBytesMax } }) };
+function defaultTopicOf(routing: MqttRouting): TopicRequest {
+  const recordBytesMax = raisedRecordBytesMax(routing);
+  const settings = recordBytesMax === undefined ? {} : { settings: { recordBytesMax } };
+  return { name: DEFAULT_MQTT_TOPIC, partitions: 1, ...settings };
 }
