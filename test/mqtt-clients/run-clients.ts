@@ -1,5 +1,6 @@
 /** The command `npm run test:mqtt`. The README of this folder describes it. */
 import {
+  condaPackage,
   installation,
   mavenJars,
   nodePackages,
@@ -48,6 +49,7 @@ await runSuites("MQTT", import.meta.url, {
     mavenJars(sourceOf("java/pom.xml"), "hivemq-mqtt-client", "1.4.2", sourceOf("java/HiveDriver.java")),
     "hivemq",
   ],
+  original: [withMosquitto(condaPackage("rabbitmq-server", "4.2.5")), "original"],
   bridge: [MOSQUITTO, "bridge"],
   "node-red": [withMosquitto(nodePackages("node-red@4.1.18")), "node-red"],
   homeassistant: [withMosquitto(homeAssistant), "home-assistant"],
