@@ -30,7 +30,16 @@ async function compare(stage: MqttStage, profile: Profile): Promise<void> {
     const file = join(stage.folder, "acl");
     writeFileSync(file, `${aclLines.join("\n")}\n`);
     lines.push(`acl_file ${file}`);
-    await runQuire(["mqtt", "import", "--acl", file, "--anonymous-user", ANONYMOUS_USER, "--brokers", stage.quireBrokers]);
+    await runQuire([
+      "mqtt",
+      "import",
+      "--acl",
+      file,
+      "--anonymous-user",
+      ANONYMOUS_USER,
+      "--brokers",
+      stage.quireBrokers,
+    ]);
   }
   const { port } = await startMosquitto(stage, lines.join("\n"));
   const subject = mosquittoSubject({ original: [`127.0.0.1:${port}`], quire: stage.addresses }, profile);

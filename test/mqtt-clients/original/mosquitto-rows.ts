@@ -206,7 +206,10 @@ export const SKIPPED_MESSAGE_ROW: Row = {
   reason: "Another broker cannot know whether the client holds the packet id.",
   covers: ({ field, original, quire }) =>
     field === "releases" &&
-    isDeepStrictEqual(original, (quire as string[]).filter((release) => !release.endsWith(" unknown"))),
+    isDeepStrictEqual(
+      original,
+      (quire as string[]).filter((release) => !release.endsWith(" unknown")),
+    ),
 };
 
 const ANSWERS: readonly Row[] = [

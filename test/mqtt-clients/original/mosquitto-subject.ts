@@ -17,7 +17,8 @@ const LINGER_MS = 300;
 
 function* sequenceOf(drawing: Drawing): Steps {
   yield* witnessSteps(drawing);
-  if (drawing.profile.aclLines !== undefined) return yield* drawing.dice.of(deniedSteps, deniedSteps, mixedSteps)(drawing);
+  if (drawing.profile.aclLines !== undefined)
+    return yield* drawing.dice.of(deniedSteps, deniedSteps, mixedSteps)(drawing);
   const theme = drawing.dice.weighted([
     [10, mixedSteps],
     [3, windowSteps],

@@ -64,7 +64,11 @@ export class WatchedClient {
     const { role, group, options } = this.#step;
     const { messageId = 0 } = packet;
     if (packet.cmd === "publish") this.#noteMessage(packet);
-    else if (packet.cmd === "pubrel" && (this.unfinished.has(messageId) || options?.clean === false) && !packet.reasonCode)
+    else if (
+      packet.cmd === "pubrel" &&
+      (this.unfinished.has(messageId) || options?.clean === false) &&
+      !packet.reasonCode
+    )
       this.#observations.addRelease(group ?? role, this.unfinished.get(messageId));
     else {
       this.#observations.addPacket(role, packet);
