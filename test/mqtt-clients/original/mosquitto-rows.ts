@@ -130,8 +130,8 @@ const DELIVERIES: readonly Row[] = [
     area: "Shares",
     inQuire:
       "Messages go to the online members that have room, and wait in the group if there is none. An unacknowledged " +
-      "message with QoS 1 returns to the group, and is sent without DUP even to the same member. Mosquitto also gives " +
-      "offline members their turns.",
+      "message with QoS 1 returns to the group, and is sent without DUP even to the same member. Mosquitto also " +
+      "gives offline members their turns.",
     reason: "No message waits for a member that may never return.",
     covers: outcomes({
       "an offline member": ["2 × puback, t gets n q1", "2 × puback, t gets m q1, t gets n q1"],
@@ -216,8 +216,8 @@ const ANSWERS: readonly Row[] = [
   {
     area: "Default limits",
     inQuire:
-      "A client may have 1,024 unacknowledged messages instead of 20, and 64 aliases instead of 10. Beyond the former, " +
-      "MQTT 5 clients are closed with 0x93; Mosquitto drops the message, and tells only them.",
+      "A client may have 1,024 unacknowledged messages instead of 20, and 64 aliases instead of 10. Beyond the " +
+      "former, MQTT 5 clients are closed with 0x93; Mosquitto drops the message, and tells only them.",
     reason: "A commit takes longer than a write to memory, so more messages must be on their way.",
     covers: (mismatch) =>
       isAnnouncedLimit(mismatch) ||
@@ -229,9 +229,9 @@ const ANSWERS: readonly Row[] = [
   {
     area: "Sizes",
     inQuire:
-      "The [limits](docs/reference/mqtt.md#limits) are lower: 2 MiB for a packet, 64 KiB for a whole will, 4 KiB and " +
-      "64 levels for an MQTT topic or filter, and 512 bytes for a client id. A packet above the announced size closes " +
-      "the connection only if it exceeds `mqtt.packetBytesMax`.",
+      "The [limits](docs/reference/mqtt.md#limits) are lower: 2 MiB for a packet, 64 KiB for a whole will, 4 KiB " +
+      "and 64 levels for an MQTT topic or filter, and 512 bytes for a client id. A packet above the announced size " +
+      "closes the connection only if it exceeds `mqtt.packetBytesMax`.",
     reason: "Every replica keeps them, some in memory.",
     covers: outcomes({
       "a client id above the limit": ["connack", "connack 0x2, end | connack 0x85, end"],
@@ -292,8 +292,8 @@ const ANSWERS: readonly Row[] = [
   {
     area: "More lenient",
     inQuire:
-      "MQTT 3.1 may have an empty client id and unused flags. `$share` is an ordinary filter, and `$SYS`, `$SYSTEM/a` " +
-      "and `$shared/a` are ordinary MQTT topics.",
+      "MQTT 3.1 may have an empty client id and unused flags. `$share` is an ordinary filter, and `$SYS`, " +
+      "`$SYSTEM/a` and `$shared/a` are ordinary MQTT topics.",
     reason: "They do no harm.",
     covers: outcomes({
       "no client id": ["connack 0x2, end", "connack"],
@@ -330,8 +330,9 @@ const ANSWERS: readonly Row[] = [
   {
     area: "Rules",
     inQuire:
-      "A subscription that matches no allowed MQTT topic gets 0x80, and a shared one also needs a rule for its group. " +
-      "Mosquitto grants every subscription. [Imports](docs/reference/mqtt.md#imports) has the differences of the rules.",
+      "A subscription that matches no allowed MQTT topic gets 0x80, and a shared one also needs a rule for its " +
+      "group. Mosquitto grants every subscription. [Imports](docs/reference/mqtt.md#imports) has the differences of " +
+      "the rules.",
     reason: "A silent denial is hard to find.",
     covers: outcomes({ "a subscription without a rule": ["suback 0x1", "suback 0x80"] }),
   },
