@@ -16,7 +16,7 @@ export const RocketmqHeader = {
   flag: "rocketmq-flag",
   /** The delay level with which a Remoting message was sent or retried. */
   delayLevel: "rocketmq-delay-level",
-  /** `true` in a Remoting message that was sent in a transaction. */
+  /** `true` in a message that was sent in a transaction. */
   isTransactional: "rocketmq-transactional",
   /** How often a Remoting consumer has returned the message. Absent if it is 0. */
   reconsumeTimes: "rocketmq-reconsume-times",

@@ -135,13 +135,7 @@ export function messageOf(record: ReadRecord, { topic, partition, offset }: Plac
   const messageGroup = key?.length ? textOf(key) : undefined;
   const systemProperties: Init<SystemProperties> = {
     messageId,
-    messageType: messageGroup
-      ? MessageType.FIFO
-      : deliveryMs
-        ? MessageType.DELAY
-        : priority === undefined
-          ? MessageType.NORMAL
-          : MessageType.PRIORITY,
+    messageType: typeOf(own, { messageGroup, deliveryMs, priority }),
     tag: own.get(RocketmqHeader.tag),
     keys: keysOf(own.get(RocketmqHeader.keys)),
     messageGroup,
@@ -159,4 +153,15 @@ export function messageOf(record: ReadRecord, { topic, partition, offset }: Plac
     deadLetterQueue: originTopic ? { topic: clientNameOf(originTopic, topic), messageId } : undefined,
   };
   return { topic, userProperties, systemProperties, body } satisfies Init<Message>;
+}
+
+/** A message that fits several types has the one that RocketMQ would give it. */
+function typeOf(
+  own: ReadonlyMap<string, string>,
+  parsed: { messageGroup: string | undefined; deliveryMs: number | undefined; priority: number | undefined },
+): MessageType {
+  if (own.get(RocketmqHeader.isTransactional) === "true") return MessageType.TRANSACTION;
+  if (parsed.deliveryMs || own.has(RocketmqHeader.delayLevel)) return MessageType.DELAY;
+  if (parsed.messageGroup) return MessageType.FIFO;
+  return parsed.priority === undefined ? MessageType.NORMAL : MessageType.PRIORITY;
 }

@@ -35,10 +35,7 @@ export const deadLetterTopicOf = (group: Given): string =>
  */
 export function clientNameOf(topic: string, neighbour: Resource): string {
   const prefix = prefixOf(neighbour);
-  return topic
-    .slice(topic.startsWith(prefix) ? prefix.length : 0)
-    .replace(/^DLQ\./, DEAD_LETTERS)
-    .replaceAll(".", "%");
+  return unescaped(topic.slice(topic.startsWith(prefix) ? prefix.length : 0).replace(/^DLQ\./, DEAD_LETTERS));
 }
 
 /** A group with such a name could otherwise reach the companion of another group's retry or dead-letter topic. */

@@ -93,7 +93,11 @@ export const keysText = (keys: readonly string[]): string =>
 export function keysOf(text: string | undefined): string[] {
   if (!text) return [];
   const list = text.startsWith("[") ? jsonOf(text) : undefined;
-  return Array.isArray(list) && list.every((key) => typeof key === "string") ? list.map(wellFormed) : text.split(" ");
+  if (Array.isArray(list) && list.every((key) => typeof key === "string")) return list.map(wellFormed);
+  // The Go client ends each key with a space.
+  const keys = text.split(" ");
+  while (keys.at(-1) === "") keys.pop();
+  return keys;
 }
 
 function jsonOf(text: string | undefined): unknown {

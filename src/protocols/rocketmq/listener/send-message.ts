@@ -125,6 +125,8 @@ function responseOf(
         entries[position] = {
           status: OK,
           messageId,
+          // As in RocketMQ, although there is no transaction.
+          transactionId: messageId,
           offset: outcome.baseOffset + at,
           recallHandle: recallHandleOf(partition, records[position]?.job),
         };

@@ -9,9 +9,11 @@ import { type Sender, userOf } from "../service/live-producers.js";
 import { type HalfMessage, halfLimits, partitionOfTransaction } from "../state/half-messages-port.js";
 import { LocalHalfMessages } from "../state/local-half-messages.js";
 import type { RocketmqCall, RocketmqEdge, SendCommand, UnaryHandler } from "./edge.js";
+import { RocketmqHeader } from "./headers.js";
 import { messageOf } from "./message-record.js";
 import { type Message, MessageType, msOf, type Settings, TransactionResolution } from "./messages.js";
 import { topicOf } from "./names.js";
+import { addHeader } from "./record-headers.js";
 import { Code, Refusal } from "./status.js";
 
 /**
@@ -22,10 +24,13 @@ import { Code, Refusal } from "./status.js";
 export async function sendHalf(
   { routing, settings }: RocketmqEdge,
   topic: string,
-  record: PlainRecord,
+  plain: PlainRecord,
   message: Message,
   call: RocketmqCall,
 ): Promise<string> {
+  const headers = [...plain.headers];
+  if (settings.brokerProperties()) addHeader(headers, RocketmqHeader.isTransactional, "true");
+  const record = { ...plain, headers };
   await call.turn({ requestsPerSecond: 1, recordsInPerSecond: 1, bytesInPerSecond: bytesOfRecords([record]) });
   await call.require([{ operation: "write", resource: "topic", name: topic }]);
   const { messageId = "", orphanedTransactionRecoveryDuration: duration } = message.systemProperties ?? {};
@@ -103,7 +108,8 @@ export function attachProducer(
       partition,
       offset: 0,
     });
-    const message = { ...plain, systemProperties: { ...plain.systemProperties, messageType: MessageType.TRANSACTION } };
+    const systemProperties = { ...plain.systemProperties, messageType: MessageType.TRANSACTION, deliveryAttempt: 1 };
+    const message = { ...plain, systemProperties };
     return send({ recoverOrphanedTransactionCommand: { message, transactionId: half.transactionId } });
   };
   const { clientId } = call;

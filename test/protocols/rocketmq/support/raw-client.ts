@@ -7,6 +7,7 @@ import {
   type Message,
   messagingService,
   type Proto,
+  type ProtoTime,
   type ReceiveMessageRequest,
   type Status,
   type TelemetryCommand,
@@ -75,16 +76,18 @@ export class RawClient {
   receive(
     request: Init<ReceiveMessageRequest>,
     options: RawCallOptions = {},
-  ): Promise<{ status: Status | undefined; messages: Message[] }> {
+  ): Promise<{ status: Status | undefined; messages: Message[]; deliveryTimestamp?: ProtoTime }> {
     return new Promise((resolve, reject) => {
       const stream = openServerStream(this.channel, messagingService.ReceiveMessage, request, this.#optionsOf(options));
       const messages: Message[] = [];
       let status: Status | undefined;
+      let time = {};
       stream.on("data", (response: Proto<"ReceiveMessageResponse">) => {
         if (response.content === "message") messages.push(response.message);
         if (response.content === "status") status = response.status;
+        if (response.content === "deliveryTimestamp") time = { deliveryTimestamp: response.deliveryTimestamp };
       });
-      stream.on("error", reject).on("end", () => resolve({ status, messages }));
+      stream.on("error", reject).on("end", () => resolve({ status, messages, ...time }));
       options.signal?.addEventListener("abort", () => stream.cancel(), { once: true });
     });
   }

@@ -85,6 +85,11 @@ export class RemotingClient {
     this.#write(code, 2, fields, body);
   }
 
+  /** Answers a command of the broker with SUCCESS. */
+  confirm(command: RawFrame): void {
+    this.socket.write(frameBytes({ ...command, code: 0, flag: 1, fields: {}, body: Buffer.alloc(0) }));
+  }
+
   route(topic: string): Promise<RawFrame> {
     return this.request(RequestCode.GET_ROUTEINFO_BY_TOPIC, { topic });
   }

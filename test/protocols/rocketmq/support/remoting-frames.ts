@@ -71,7 +71,7 @@ export function parseFrame(bytes: Buffer): RawFrame {
   const header = new Reader(bytes.subarray(1)).sized(3);
   const body = bytes.subarray(4 + header.length);
   if (bytes[0] === 0) {
-    const { code, opaque, flag, version, remark = "", extFields: fields } = JSON.parse(header.toString());
+    const { code, opaque, flag, version, remark = "", extFields: fields = {} } = JSON.parse(header.toString());
     return { code, opaque, flag, version, remark, fields, body, isBinary: false };
   }
   const read = new Reader(header);

@@ -8,6 +8,7 @@ import type { RocketmqCall, RocketmqEdge, UnaryHandler } from "../edge.js";
 import type { Resource, Status } from "../messages.js";
 import { groupOf, topicOf } from "../names.js";
 import { Code, OK, Refusal, statusOf } from "../status.js";
+import { warnIgnored } from "../warn-ignored.js";
 import { retryDelayMs } from "./consumer-settings.js";
 import { parseHandle, type ReceiptHandle } from "./receipt-handle.js";
 import { invisibleMsOf } from "./receive.js";
@@ -69,6 +70,7 @@ export const changeInvisibleDuration: UnaryHandler<"ChangeInvisibleDuration"> = 
           error: "the consumer has reported a failure",
         },
   );
+  if (request.suspend && status === OK) warnIgnored(edge, "suspend in ChangeInvisibleDuration", topicOf(request.topic));
   return { status, receiptHandle };
 };
 

@@ -8,11 +8,12 @@ import { awaitTime } from "../../../../server/routing/await-time.js";
 import { delayOfLevel } from "../../model/delay-levels.js";
 import { appendLater, dueTimeOf, recallHeld } from "../../service/delays/hold.js";
 import { recallRecordOf } from "../recall.js";
+import { warnIgnored } from "../warn-ignored.js";
 import { ResponseCode } from "./command.js";
 import type { Handler, RemotingEdge } from "./edge.js";
 import { textIn } from "./fields.js";
 import { BROKER_NAME, topicOf } from "./names.js";
-import { Property } from "./properties.js";
+import { Property, REGION } from "./properties.js";
 import { RemotingRefusal } from "./refusal.js";
 import { recordOf, type SentMessage, type SpecialSend, sendAnswer } from "./sent-message.js";
 
@@ -68,6 +69,7 @@ function sendWhenDue(edge: RemotingEdge, message: SentMessage, { dueMs, isTimer 
     throw new RemotingRefusal(ResponseCode.MESSAGE_ILLEGAL, "the delivery time must be at most 366 days from now");
   return async (_edge, { topic, clientTopic, partition }, call) => {
     const messageId = message.properties.get(Property.id);
+    if (message.properties.has(Property.cancelsTimer)) warnIgnored(edge, Property.cancelsTimer, topic);
     // A consumer that sends a received message again keeps its id, but its client has added properties. The Go
     // client sends them in another order with each attempt.
     const sorted = [...message.properties].map(String).sort();
@@ -77,11 +79,11 @@ function sendWhenDue(edge: RemotingEdge, message: SentMessage, { dueMs, isTimer 
     else properties.delete(Property.deliveryMs);
     const record = recordOf({ ...message, properties });
     const held = await appendLater(routing, { topic, partition, record, dueMs, id, deduplicateMs: RETRIES_MS }, call);
-    if (!isTimer) return sendAnswer(edge, held);
+    if (!isTimer) return sendAnswer(edge, message, held);
     // The first attempt is due earlier, and a recall must fail from then on.
     const untilMs = held.isRepetition ? ((await dueTimeOf(routing, topic, held.offset, call)) ?? 1) : dueMs;
     const words = ["v1", clientTopic, BROKER_NAME, untilMs, messageId ?? "-", held.jobId];
-    return sendAnswer(edge, held, { recallHandle: Buffer.from(words.join(" ")).toString("base64url") });
+    return sendAnswer(edge, message, held, { recallHandle: Buffer.from(words.join(" ")).toString("base64url") });
   };
 }
 
@@ -101,5 +103,5 @@ export const recallMessage: Handler = async ({ routing }, command, call) => {
     const isRefused = thrown instanceof QuireError && thrown.reason === "INVALID_FIELD";
     throw isRefused ? new RemotingRefusal(ResponseCode.ILLEGAL_OPERATION, thrown.message) : thrown;
   }
-  return { fields: { msgId: messageId } };
+  return { fields: { msgId: messageId, MSG_REGION: REGION } };
 };

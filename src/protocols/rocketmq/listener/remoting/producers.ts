@@ -6,6 +6,7 @@ import { type HalfMessage, halfLimits } from "../../state/half-messages-port.js"
 import { LocalHalfMessages } from "../../state/local-half-messages.js";
 import { RequestCode } from "./command.js";
 import type { Peer, RemotingEdge } from "./edge.js";
+import { BROKER_NAME } from "./names.js";
 import { offsetMessageId, positionOf } from "./position.js";
 import { Property } from "./properties.js";
 import { storedMessage } from "./stored-message.js";
@@ -42,7 +43,7 @@ class ConnectedProducer implements LiveProducer {
 
   /** A client finds the producer by the message's group, and gives its checker the message id as the transaction id. */
   ask({ topic, partition }: TopicPartition, half: HalfMessage): boolean {
-    const { routing, storeHost } = this.#edge;
+    const { routing, storeHost, settings } = this.#edge;
     const record = { ...routing.dataPlane.parts.get(LocalHalfMessages).recordOf(half), timestampMs: half.storedMs };
     const place = { partition, offset: 0 };
     const position = positionOf(place);
@@ -56,6 +57,7 @@ class ConnectedProducer implements LiveProducer {
     };
     const fields = {
       topic: half.sentTo,
+      bname: BROKER_NAME,
       transactionId,
       msgId: half.messageId,
       offsetMsgId: offsetMessageId(storeHost, position),
@@ -63,7 +65,8 @@ class ConnectedProducer implements LiveProducer {
       tranStateTableOffset: 0,
     };
     const at = { ...place, topic, clientTopic: half.sentTo, storeHost, sysFlag: PREPARED, properties };
-    return this.#peer.send(RequestCode.CHECK_TRANSACTION_STATE, fields, storedMessage(record, at));
+    const message = storedMessage(record, { ...at, hasBrokerProperties: settings.brokerProperties() });
+    return this.#peer.send(RequestCode.CHECK_TRANSACTION_STATE, fields, message);
   }
 }
 

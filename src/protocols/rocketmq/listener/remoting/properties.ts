@@ -30,15 +30,18 @@ export const Property = {
   replyTo: "REPLY_TO_CLIENT",
   correlationId: "CORRELATION_ID",
   ttl: "TTL",
+  cancelsTimer: "TIMER_DEL_UNIQKEY",
   pushReplyMs: "PUSH_REPLY_TIME",
   /** Quire's own: the size of a body that is too large for a client. */
   omittedBytes: "QUIRE_OMITTED_BODY_BYTES",
 } as const;
 
+export const REGION = "DefaultRegion";
+
 /** RocketMQ's broker adds them to every message. Consumers write no traces without a region. */
 export const BROKER_PROPERTIES: ReadonlyMap<string, string> = new Map([
   [Property.cluster, BROKER_NAME],
-  ["MSG_REGION", "DefaultRegion"],
+  ["MSG_REGION", REGION],
   ["TRACE_ON", "true"],
 ]);
 

@@ -113,7 +113,8 @@ export function readBatch(batch: SentMessage, bytesMax: number): SentMessage[] {
   return messages;
 }
 
-const isSpecial = (properties: ReadonlyMap<string, string>): boolean =>
+/** Whether the properties ask for a delay or a transaction. */
+export const isSpecial = (properties: ReadonlyMap<string, string>): boolean =>
   properties.get(Property.isPrepared) === "true" ||
   Number(properties.get(Property.delayLevel)) > 0 ||
   NOT_IN_BATCHES.some((name) => properties.has(name));

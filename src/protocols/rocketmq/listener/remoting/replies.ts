@@ -8,7 +8,7 @@ import type { Reply } from "../../service/replies.js";
 import { RequestCode, ResponseCode } from "./command.js";
 import type { Handler, Peer, RemotingEdge } from "./edge.js";
 import { BROKER_NAME } from "./names.js";
-import { Property, propertiesText } from "./properties.js";
+import { Property, propertiesText, REGION } from "./properties.js";
 import { readSend } from "./read-send.js";
 import { RemotingRefusal } from "./refusal.js";
 import { type Send, type SentMessage, sendAnswer } from "./sent-message.js";
@@ -50,7 +50,8 @@ export const sendReply: Handler = async (edge, command, call, peer) => {
   const { routing, metrics } = edge;
   const { length } = command.body;
   await call.turn({ requestsPerSecond: 1, bytesInPerSecond: length });
-  const { clientTopic, producerGroup, sysFlag, message } = readSend(command, peer.address);
+  const send = readSend(command, peer.address, edge.settings.brokerProperties());
+  const { clientTopic, producerGroup, sysFlag, message, partition = 0 } = send;
   const key = keyOf(message);
   if (key === undefined)
     throw illegal(`a reply needs ${Property.replyTo} and ${Property.correlationId}; create it from its request`);
@@ -59,16 +60,19 @@ export const sendReply: Handler = async (edge, command, call, peer) => {
   const found = await routing.replies.find(key);
   if (found !== undefined) await call.require([onTopic("read", found.topic)]);
   const nowMs = routing.clock.wallMs();
+  const given = (longName: string, shortName: string) => command.fields[longName] ?? command.fields[shortName];
+  const added = { [Property.pushReplyMs]: String(nowMs), MSG_REGION: REGION, TRACE_ON: "true" };
   const fields = {
     producerGroup,
     topic: clientTopic,
-    defaultTopic: clientTopic,
-    defaultTopicQueueNums: 1,
-    queueId: 0,
+    defaultTopic: given("defaultTopic", "c") ?? clientTopic,
+    defaultTopicQueueNums: given("defaultTopicQueueNums", "d") ?? 1,
+    queueId: partition,
+    unitMode: given("unitMode", "k") ?? "false",
     sysFlag,
     bornTimestamp: message.bornMs,
     flag: message.flag,
-    properties: propertiesText(message.properties, { [Property.pushReplyMs]: String(nowMs) }),
+    properties: propertiesText(message.properties, added),
     reconsumeTimes: message.reconsumeTimes,
     bornHost: peer.address,
     storeHost: edge.address,
@@ -78,7 +82,7 @@ export const sendReply: Handler = async (edge, command, call, peer) => {
   metricsOf(metrics, rocketmqMetrics)
     .counter("quire_rocketmq_replies_total", { outcome: isSent ? "sent" : "dropped" })
     .add();
-  return sendAnswer(edge, { partition: 0, offset: 0 });
+  return sendAnswer(edge, message, { partition, offset: 0 }, { transactionId: undefined });
 };
 
 const illegal = (message: string): RemotingRefusal => new RemotingRefusal(ResponseCode.MESSAGE_ILLEGAL, message);

@@ -28,7 +28,9 @@ export const getRoute: Handler = async (edge, command, call) => {
       ? 1
       : ((await retryRoute(edge, topic, call)) ?? (await findTopic(edge, topic, call)).partitions);
   const route = JSON.stringify({
-    brokerDatas: [{ brokerAddrs: { 0: edge.address }, brokerName: BROKER_NAME, cluster: BROKER_NAME }],
+    brokerDatas: [
+      { brokerAddrs: { 0: edge.address }, brokerName: BROKER_NAME, cluster: BROKER_NAME, enableActingMaster: false },
+    ],
     filterServerTable: {},
     queueDatas: [
       {

@@ -9,13 +9,14 @@ import { type WrittenPart, write, writeBacklog } from "../../../../server/routin
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import { loadUncompress } from "../../../../wire/compression/codecs.js";
 import { findTopic } from "../route.js";
+import { warnIgnored } from "../warn-ignored.js";
 import { type Answer, type Command, ResponseCode } from "./command.js";
 import { retrySendOf } from "./consume/failed-messages.js";
 import { toUse } from "./consume/retry-topics.js";
 import { delayedSendOf } from "./delays.js";
 import type { Handler, Peer, RemotingEdge } from "./edge.js";
 import { offsetMessageId, positionOf } from "./position.js";
-import { isBatch, readBatch, readSend } from "./read-send.js";
+import { isBatch, isSpecial, readBatch, readSend } from "./read-send.js";
 import { RemotingRefusal } from "./refusal.js";
 import { expectReply } from "./replies.js";
 import { recordOf, type Send, type SpecialSend, sendAnswer } from "./sent-message.js";
@@ -94,11 +95,12 @@ function begin(sending: Sending, given: Send, body: Buffer, own: SpecialSend | u
     const partitions = topic === undefined ? 1 : openPartitionsOf(topic, topic.partitions);
     const partition = send.partition ?? Math.abs(send.message.bornMs) % partitions;
     const messages = readBatch(send.message, limitsOf(edge, send.topic).batchBytesMax);
-    answer = append(sending, send.topic, partition, messages.map(recordOf));
+    if (isSpecial(send.message.properties)) warnIgnored(edge, "a delay or TRAN_MSG on a whole batch", send.topic);
+    answer = append(sending, send, partition, messages.map(recordOf));
   } else {
     if (own === undefined) expectReply(edge, send, peer);
     const special = own ?? specialSendOf(edge, send);
-    answer = special?.(edge, send, call, peer) ?? append(sending, send.topic, send.partition, [recordOf(send.message)]);
+    answer = special?.(edge, send, call, peer) ?? append(sending, send, send.partition, [recordOf(send.message)]);
   }
   peer.hold(writeBacklog(edge.routing, call));
   return body === command.body ? answer : countInflated(peer, body.length, answer);
@@ -123,7 +125,7 @@ function countInflated(peer: Peer, bytes: number, answer: Promise<Answer>): Prom
 
 async function append(
   { edge, call }: Sending,
-  topic: string,
+  { topic, message }: Send,
   chosen: number | undefined,
   records: readonly PlainRecord[],
 ): Promise<Answer> {
@@ -137,9 +139,9 @@ async function append(
   // A producer chooses its queue, perhaps by a key that the message does not contain.
   if (chosen !== undefined) call.subscriptions?.touch(keyedWrites(topic));
   const offset = outcome.baseOffset;
-  if (records.length === 1) return sendAnswer(edge, { partition, offset });
+  if (records.length === 1) return sendAnswer(edge, message, { partition, offset });
   const ids = records.map((_, at) => offsetMessageId(edge.storeHost, positionOf({ partition, offset: offset + at })));
-  return sendAnswer(edge, { partition, offset }, { msgId: ids.join() });
+  return sendAnswer(edge, message, { partition, offset }, { msgId: ids.join() });
 }
 
 const COMPRESSED = 1;

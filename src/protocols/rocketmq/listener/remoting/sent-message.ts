@@ -6,7 +6,7 @@ import { addHeader, addUserProperties, type Header, keysText } from "../record-h
 import type { Answer, Fields } from "./command.js";
 import type { Peer, RemotingEdge } from "./edge.js";
 import { offsetMessageId, type Place, positionOf } from "./position.js";
-import { BROKER_PROPERTIES, Property } from "./properties.js";
+import { BROKER_PROPERTIES, Property, REGION } from "./properties.js";
 
 export interface SentMessage {
   readonly properties: Map<string, string>;
@@ -83,12 +83,23 @@ export function recordOf(message: SentMessage): PlainRecord {
   return messageGroup ? { key: Buffer.from(messageGroup), value: body, headers } : { value: body, headers };
 }
 
-/** Returns the answer to a send whose message is stored at this place. */
-export const sendAnswer = ({ storeHost }: Pick<RemotingEdge, "storeHost">, place: Place, more?: Fields): Answer => ({
+/**
+ * Returns the answer to a send whose message is stored at this place. RocketMQ repeats the id of any single message as
+ * its transaction id. The Go client traces a send only after TRACE_ON.
+ */
+export const sendAnswer = (
+  { storeHost }: Pick<RemotingEdge, "storeHost">,
+  { properties, hasBrokerProperties }: SentMessage,
+  place: Place,
+  more?: Fields,
+): Answer => ({
   fields: {
     msgId: offsetMessageId(storeHost, positionOf(place)),
     queueId: place.partition,
     queueOffset: place.offset,
+    transactionId: properties.get(Property.id),
+    MSG_REGION: hasBrokerProperties ? REGION : undefined,
+    TRACE_ON: hasBrokerProperties || undefined,
     ...more,
   },
 });

@@ -33,6 +33,8 @@ const MAGIC = 0xdaa3_20a7;
 const MAGIC_OF_LONG_TOPIC = 0xdaa3_20ab;
 const SHORT_TOPIC_BYTES_MAX = 127;
 const BODY_AT = 88;
+/** The `sysFlag` of a message that was sent in a transaction. */
+const COMMITTED = 8;
 const INT32_MAX = 0x7fff_ffff;
 const EMPTY = Buffer.alloc(0);
 const NO_HOST = Buffer.alloc(8);
@@ -93,7 +95,7 @@ export function storedMessage(record: ReadRecord, at: StoredAt): Buffer {
   bytes.writeInt32BE(message.flag, 16);
   writeLong(bytes, at.offset, 20);
   bytes.writeBigInt64BE(at.position ?? positionOf(at), 28);
-  bytes.writeInt32BE(at.sysFlag ?? 0, 36);
+  bytes.writeInt32BE(at.sysFlag ?? (message.properties.get(Property.isPrepared) === "true" ? COMMITTED : 0), 36);
   writeLong(bytes, message.bornMs, 40);
   bytes.set(bornHost ?? NO_HOST, 48);
   writeLong(bytes, Math.min(Math.max(record.timestampMs, 0), TIME_MS_MAX), 56);
@@ -112,13 +114,13 @@ export function storedMessage(record: ReadRecord, at: StoredAt): Buffer {
 function setBrokerProperties(properties: Map<string, string>, { headers }: ReadRecord, at: StoredAt): void {
   if (at.hasBrokerProperties) {
     for (const [name, value] of BROKER_PROPERTIES) if (!properties.has(name)) properties.set(name, value);
-    return;
+  } else {
+    for (const { key } of headers) {
+      if (key === RocketmqHeader.delayLevel) properties.delete(Property.delayLevel);
+      if (key === RocketmqHeader.isTransactional) properties.delete(Property.isPrepared);
+    }
   }
-  for (const { key } of headers) {
-    if (key === RocketmqHeader.delayLevel) properties.delete(Property.delayLevel);
-    if (key === RocketmqHeader.isTransactional) properties.delete(Property.isPrepared);
-  }
-  // No client can create a reply without it.
+  // Clients name the reply topic after it, and a forwarded request may have that of another cluster.
   if (properties.has(Property.replyTo)) properties.set(Property.cluster, BROKER_NAME);
 }
 

@@ -7,6 +7,7 @@ import { bytesOfRecords } from "../../../../server/security/quotas/bytes-of-reco
 import { decideHalfMessage, storeHalfMessage } from "../../service/half-messages.js";
 import { userOf } from "../../service/live-producers.js";
 import { type HalfOutcome, halfLimits } from "../../state/half-messages-port.js";
+import { warnIgnored } from "../warn-ignored.js";
 import { ResponseCode } from "./command.js";
 import type { Handler, RemotingEdge } from "./edge.js";
 import { integerIn, textIn } from "./fields.js";
@@ -41,6 +42,7 @@ export const sendHalf: SpecialSend = async (edge, send, call, peer) => {
   peer.hold(turn);
   await turn;
   const { messageId, producerGroup } = checkHalf(send);
+  if (record.key !== undefined) warnIgnored(edge, "__SHARDINGKEY in a transactional message", topic);
   const half = {
     topic,
     record,
@@ -58,7 +60,7 @@ export const sendHalf: SpecialSend = async (edge, send, call, peer) => {
     const identity = [producerGroup, message.flag, lasting, follows];
     const { transactionId, partition, isDiscarded } = await storeHalfMessage(routing, { ...half, identity }, call);
     follows = clientTransactionId(topic, transactionId);
-    if (!isDiscarded) return sendAnswer(edge, { partition, offset: 0 }, { transactionId: follows });
+    if (!isDiscarded) return sendAnswer(edge, message, { partition, offset: 0 }, { transactionId: follows });
   }
   throw illegal(`message ${shown(messageId)} was rolled back more than ${DISCARDED_MAX} times; create a new message`);
 };

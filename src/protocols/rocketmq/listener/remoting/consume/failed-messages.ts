@@ -96,7 +96,8 @@ async function takeBack(
       record: retryRecord(record, failure, edge.settings.brokerProperties() ? next : 0),
       level: next,
     };
-    await retryLater(edge, { ...retry, id: `retry ${topic} ${at.partition} ${at.offset} ${id}` }, call);
+    // A request with another level is no repetition, and its retry may be due much sooner.
+    await retryLater(edge, { ...retry, id: `retry ${topic} ${at.partition} ${at.offset} ${id} ${next}` }, call);
   }
 }
 
@@ -138,14 +139,14 @@ export function retrySendOf(topic: string): SpecialSend | undefined {
       // Every release sends the first level plus the earlier attempts, which shows whether it has counted the last one.
       const attempts = failure.attempts + (level === FIRST_LEVEL + reconsumeTimes ? 1 : 0);
       const letter = deadLetter(recordOf(message), { ...failure, attempts }, "failed");
-      return sendAnswer(edge, await bury(edge, failure, letter, call));
+      return sendAnswer(edge, message, await bury(edge, failure, letter, call));
     }
     const retry = {
       failure,
       record: retryRecord(recordOf(message), failure, message.hasBrokerProperties ? level : 0),
       id: `retry ${routing.random.uuid()}`,
     };
-    return sendAnswer(edge, await retryLater(edge, { ...retry, level }, call));
+    return sendAnswer(edge, message, await retryLater(edge, { ...retry, level }, call));
   };
 }
 

@@ -1,4 +1,6 @@
 /** Reads and stores the offsets of consumer groups. */
+
+import type { CallContext } from "../../../../../base/call-context.js";
 import { QuireError, type Reason, toRefusal } from "../../../../../base/errors.js";
 import { type Offset, offset as toOffset } from "../../../../../base/ids.js";
 import { ancestorsOf } from "../../../../../base/topics/growth.js";
@@ -11,16 +13,18 @@ import { type Command, ResponseCode } from "../command.js";
 import type { Handler, Peer, RemotingEdge } from "../edge.js";
 import { integerIn, textIn } from "../fields.js";
 import { groupOf, groupOfRetryTopic, topicOf } from "../names.js";
-import { RemotingRefusal } from "../refusal.js";
+import { FinalRefusal, RemotingRefusal } from "../refusal.js";
 import { brokerCall, hasBegun } from "./ask-coordinator.js";
 import { groupConnectionOf } from "./group-connection.js";
 import type { GroupQueue } from "./offset-writer.js";
+import { confirmTopic } from "./queue-reads.js";
 import { toRead } from "./retry-topics.js";
 import { isYoung } from "./start-offsets.js";
 
 /** Owners and generations change while a group starts, which refuses claims and start offsets. */
 const OUTDATED: readonly Reason[] = ["PARTITION_NOT_OWNED", "STALE_GENERATION"];
 const ATTEMPTS_MAX = 5;
+const NO_OFFSET = { code: ResponseCode.QUERY_NOT_FOUND, remark: "the group has no offset here" } as const;
 
 export const updateOffset: Handler = async (edge, command, call, peer) => {
   const at = queueIn(command);
@@ -39,21 +43,40 @@ export function commitInPull(edge: RemotingEdge, peer: Peer, at: GroupQueue & { 
   if (at.offset >= 0) groupConnectionOf(edge, peer).offsets.updateFromPull(at, toOffset(at.offset));
 }
 
-/** A failure gets no answer. Clients 4.x take every error for "no offset", and then skip to the end of the queue. */
+/**
+ * A failure that may be transient gets no answer. Clients 4.x take every error for "no offset", and then skip to the
+ * end of the queue.
+ */
 export const queryOffset: Handler = async (edge, command, call, peer) => {
-  const at = queueIn(command);
+  const at = queriedQueueIn(command);
   await call.require(toRead(edge, at.group, at.topic));
   await groupConnectionOf(edge, peer).offsets.flushQueues([at]);
   const mayStart = command.fields["setZeroIfNotFound"] !== "false";
   for (let attempt = 1; ; attempt++) {
     const offset = await offsetOf(edge, peer, at, mayStart).catch(toRefusal);
-    if (offset === undefined) return { code: ResponseCode.QUERY_NOT_FOUND, remark: "the group has no offset here" };
+    if (offset === undefined) return NO_OFFSET;
     if (!(offset instanceof QuireError)) return { fields: { offset } };
-    if (isMissing(offset) && isRetryQueue(at)) return { fields: { offset: 0 } };
+    if (isMissing(offset) && isRetryQueue(at) && at.partition === 0) return { fields: { offset: 0 } };
+    if (isMissing(offset) && (await isSurelyMissing(edge, at, call))) return NO_OFFSET;
     if (!OUTDATED.includes(offset.reason) || attempt === ATTEMPTS_MAX) throw offset;
     await newestGroup(edge.routing, at.group, brokerCall(edge.routing));
   }
 };
+
+/** A client cannot read a queue with an invalid name either, so this refusal makes it skip nothing. */
+function queriedQueueIn(command: Command): GroupQueue {
+  try {
+    return queueIn(command);
+  } catch (thrown) {
+    throw thrown instanceof RemotingRefusal ? new FinalRefusal(thrown.code, thrown.message) : thrown;
+  }
+}
+
+/** @throws QuireError NOT_READY unless the controller confirms this broker's view of the topic */
+async function isSurelyMissing({ routing }: RemotingEdge, at: GroupQueue, call: CallContext): Promise<boolean> {
+  await confirmTopic(routing, { topic: at.topic, topicId: routing.view.topic(at.topic)?.topicId }, call);
+  return routing.view.partition(at) === undefined;
+}
 
 /** Returns undefined if the client chooses its start. */
 async function offsetOf(

@@ -8,7 +8,7 @@ export const pullLimits = {
   defaultBytes: 256 * KIB,
   /** Clients give up on a pull after 30 s. */
   waitMsMax: 20_000,
-  /** The wait of a pull that does not suspend, for records that are known to exist. */
+  /** The least time for which a pull waits for records that are known to exist. */
   readMs: 2_000,
   /** An answer below this size waits this long for further records that are known to exist. */
   fillBytes: 16 * KIB,

@@ -63,6 +63,9 @@ async function answerPull(pull: Pull): Promise<Answer> {
   const { edge, request, call, peer, slot } = pull;
   const { group, topic, partition, offset, commitOffset } = request;
   const { view } = edge.routing;
+  // A missing queue explains a missing subscription, so it is reported first.
+  if (slot.cursor === undefined && !request.isRetry && view.partition(request) === undefined)
+    await findQueue(edge.routing, request, call);
   const filter = filterOfPull(edge, peer, request);
   if (request.isRetry && view.topic(topic) === undefined) {
     await awaitView(edge.routing, pull.waitMs(), call.signal, () => view.topic(topic) !== undefined);
@@ -77,7 +80,7 @@ async function answerPull(pull: Pull): Promise<Answer> {
   const verdict = cursor.isHeld ? await awaitAncestors(pull, cursor) : "open";
   if (verdict === "held") return answerOf(ResponseCode.PULL_NOT_FOUND, offset, cursor);
   if (verdict === "rewind") return answerOf(ResponseCode.PULL_RETRY_IMMEDIATELY, cursor.earliest, cursor);
-  if (request.waitMs === 0 && cursor === opened && cursor.position >= cursor.latest)
+  if (isBrief(request) && cursor === opened && cursor.position >= cursor.latest)
     cursor.latest = Math.max(cursor.latest, await offsetAt(edge.routing, request, { kind: "latest" }, call));
   const messages = await awaitMessages(pull, cursor);
   // The rules and the subscription may have changed during the wait.
@@ -95,11 +98,21 @@ async function answerPull(pull: Pull): Promise<Answer> {
   return answerOf(ResponseCode.PULL_NOT_FOUND, offset, cursor);
 }
 
+/** Such a pull could end before the messages that exist are read, so it gets more time for these. */
+const isBrief = ({ waitMs }: PullRequest): boolean => waitMs < pullLimits.readMs;
+
 const EMPTY: Range = { earliest: 0, latest: 0 };
 
 const answerOf = (code: ResponseCode, next: number, range: Range, body: readonly Buffer[] = []): Answer => ({
   code,
-  fields: { nextBeginOffset: next, minOffset: range.earliest, maxOffset: range.latest, suggestWhichBrokerId: 0 },
+  fields: {
+    nextBeginOffset: next,
+    minOffset: range.earliest,
+    maxOffset: range.latest,
+    suggestWhichBrokerId: 0,
+    topicSysFlag: 0,
+    groupSysFlag: 0,
+  },
   body,
 });
 
@@ -145,7 +158,7 @@ async function open(pull: Pull, filter: RecordMatcher): Promise<QueueCursor | An
 async function awaitMessages(pull: Pull, cursor: QueueCursor): Promise<Buffer[]> {
   const { edge, request, peer, slot } = pull;
   const { clock } = edge.routing;
-  const waitMs = request.waitMs > 0 ? pull.waitMs : countdown(clock, pullLimits.readMs);
+  const readMs = isBrief(request) ? countdown(clock, pullLimits.readMs) : pull.waitMs;
   const taken: Taken = { messages: [], bytes: 0 };
   const { messages } = taken;
   let progressMs: (() => number) | undefined;
@@ -159,6 +172,7 @@ async function awaitMessages(pull: Pull, cursor: QueueCursor): Promise<Buffer[]>
     if (isFull || cursor.failure !== undefined || (!needsMore && cursor.position >= cursor.latest)) return messages;
     if (cursor.position > request.offset) progressMs ??= countdown(clock, pullLimits.progressMs);
     if (messages.length > 0) fillMs ??= countdown(clock, pullLimits.fillMs);
+    const waitMs = cursor.position < cursor.latest ? readMs : pull.waitMs;
     const restMs = Math.min(waitMs(), (fillMs ?? progressMs ?? waitMs)());
     if (restMs <= 0) return messages;
     await cursor.read(slot, Math.ceil(restMs));

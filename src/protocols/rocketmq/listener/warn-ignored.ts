@@ -1,0 +1,19 @@
+/** Parts of requests that have no effect. Earlier releases accepted them, so they are not refused. */
+import type { Logger } from "../../../base/ports.js";
+
+const REMEDIES = {
+  "__SHARDINGKEY in a transactional message": "such messages are not ordered; put the key into another property",
+  TIMER_DEL_UNIQKEY: "the message is delivered and cancels nothing; use recallMessage with the handle of the send",
+  "a delay or TRAN_MSG on a whole batch": "its messages are delivered at once; send them one by one",
+  "suspend in ChangeInvisibleDuration": "the attempt counts; raise the attempts of the group",
+} as const;
+
+const warned = new WeakMap<object, Set<string>>();
+
+/** Logs one line for each part while the listener runs, with the first topic that it concerns. */
+export function warnIgnored(edge: { readonly logger: Logger }, part: keyof typeof REMEDIES, topic: string): void {
+  const parts = warned.get(edge) ?? new Set();
+  if (parts.has(part)) return;
+  warned.set(edge, parts.add(part));
+  edge.logger.warn({ part, topic, remedy: REMEDIES[part] }, "ignored a part of a RocketMQ request");
+}

@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.js";
+import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.js";
+import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
+import { Scenario } from "../../../simulation/scenarios/scenario.js";
+import { RawClient } from "../support/raw-client.js";
+import { RemotingClient, sendFields } from "../support/remoting-client.js";
+import { batchBody } from "../support/remoting-frames.js";
+// Simulated time does not wait for the brokers to load their listeners.
+import "../../../../src/protocols/rocketmq/listener/remoting/remoting-listener.js";
+import "../../../../src/protocols/rocketmq/listener/rocketmq-listener.js";
+
+test("each part of a request that has no effect is accepted, and logged once", () =>
+  Scenario.run(
+    async (scenario, { process }) => {
+      const { connectSocket, dial } = scenario.network.portsOf(process);
+      const remoting = new RemotingClient(connectSocket("b1:9876"));
+      const grpc = new RawClient(dial("b1:8081", clientChannelOptions), process.clock);
+      const names = { topic: { name: "jobs" }, group: { name: "Billing" } };
+      const invisibleDuration = protoTimeOf(60_000);
+      for (const id of ["1", "2"]) {
+        const batch = sendFields("jobs", { properties: { DELAY: "1" } });
+        const answers = [
+          await remoting.send("jobs", id, { properties: { UNIQ_KEY: id, TRAN_MSG: "true", __SHARDINGKEY: "a" } }),
+          await remoting.send("jobs", id, { properties: { TIMER_DELAY_SEC: "60", TIMER_DEL_UNIQKEY: "0" } }),
+          await remoting.request(RequestCode.SEND_BATCH_MESSAGE, batch, batchBody([{ body: id }])),
+        ];
+        assert.ok(answers.every(({ code }) => code === ResponseCode.SUCCESS));
+        const { messages } = await grpc.receive({ ...names, messageQueue: names, batchSize: 1, invisibleDuration });
+        const receiptHandle = messages[0]?.systemProperties?.receiptHandle;
+        await grpc.ok("ChangeInvisibleDuration", { ...names, receiptHandle, invisibleDuration, suspend: true });
+      }
+      const parts = scenario.world.trace.lines().flatMap((line) => /ignored a part.* part="(.*?)"/.exec(line)?.[1] ?? []);
+      assert.deepEqual(parts, [
+        "__SHARDINGKEY in a transactional message",
+        "TIMER_DEL_UNIQKEY",
+        "a delay or TRAN_MSG on a whole batch",
+        "suspend in ChangeInvisibleDuration",
+      ]);
+    },
+    {},
+    { listeners: ["rocketmq", "remoting"], keepsGroups: true, linesMax: 1_000_000 },
+  ));
