@@ -1,48 +1,52 @@
+import { GRPC_ROWS } from "./original/grpc-rows.js";
+import { MESSAGE_ROWS } from "./original/message-rows.js";
+import type { Row } from "./original/row.js";
 import type { Facts } from "./scenarios/scenario.js";
 
 export interface Difference {
   readonly scenarios: readonly string[];
   /** Replaces these facts of `expected`. */
   readonly onQuire: Facts;
-  readonly reason: string;
+  /** The row of the protocol's list that gives the reason. */
+  readonly row: Row;
 }
 
-/** All results in which Quire differs from RocketMQ on purpose. */
+/** The results of the scenarios that the listed differences change. */
 export const DIFFERENCES: readonly Difference[] = [
   {
     scenarios: ["fifo"],
     onQuire: { atOnce: 1 },
-    reason: "An ordered queue group runs one job for each key at a time.",
+    row: GRPC_ROWS.order,
   },
   {
     scenarios: ["delayed"],
     onQuire: { lateRecall: 40000, badHandle: 40000 },
-    reason: "These are mistakes of the client, not internal errors.",
+    row: GRPC_ROWS.codes,
   },
   {
     scenarios: ["transactions"],
     onQuire: { secondCommit: "OK" },
-    reason: "A producer must be able to repeat a commit whose answer was lost.",
+    row: MESSAGE_ROWS.repeatedCommit,
   },
   {
     scenarios: ["transactions", "orphans"],
     onQuire: { hasTransactionId: false },
-    reason: "A transactional message has only the properties of its sender.",
+    row: MESSAGE_ROWS.transactionIds,
   },
   {
     scenarios: ["invisibleTime"],
     onQuire: { oneSecond: "OK" },
-    reason: "Leases do not need RocketMQ's minimum of ten seconds.",
+    row: GRPC_ROWS.invisibleTime,
   },
   {
     scenarios: ["badSql"],
     onQuire: { "n >": 40010 },
-    reason: "The protocol has a code for a bad filter, and RocketMQ reports an internal error.",
+    row: GRPC_ROWS.codes,
   },
   {
     scenarios: ["badSql"],
     onQuire: { "city > 'A'": "abc", "city LIKE 'O%'": "a" },
-    reason: "All protocols share one language of filters, which also orders texts and has LIKE.",
+    row: MESSAGE_ROWS.filterLanguage,
   },
   {
     scenarios: ["pushRetries", "fifoPush", "expiry"],
@@ -52,7 +56,6 @@ export const DIFFERENCES: readonly Difference[] = [
         (name) => `quire-dead-letter-${name}`,
       ),
     },
-    reason:
-      "A dead letter is a new record. Its headers tell its history, and each group that reads it counts its own attempts.",
+    row: MESSAGE_ROWS.deadLetters,
   },
 ];

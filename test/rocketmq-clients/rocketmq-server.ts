@@ -45,6 +45,8 @@ interface ServerOptions {
   readonly key?: AccessKey;
   /** Further entries of broker.conf. */
   readonly settings?: Readonly<Record<string, string | number | boolean>>;
+  /** Further entries of rmq-proxy.json. */
+  readonly proxySettings?: Readonly<Record<string, string | number | boolean>>;
   readonly javaFlags?: readonly string[];
 }
 
@@ -116,7 +118,7 @@ async function startJava(
 }
 
 /** Topics and groups go into the broker's own files, which saves the start of its admin tool. */
-function filesOf({ topics, groups, syncFlush, key, settings }: ServerOptions): Record<string, string> {
+function filesOf({ topics, groups, syncFlush, key, settings, proxySettings }: ServerOptions): Record<string, string> {
   const users = key && {
     authenticationEnabled: true,
     innerClientAuthenticationCredentials: JSON.stringify({ accessKey: key.id, secretKey: key.secret }),
@@ -134,7 +136,7 @@ function filesOf({ topics, groups, syncFlush, key, settings }: ServerOptions): R
     ...settings,
   };
   // With the broker's name, the proxy shares the broker's table of users.
-  const proxy = { proxyName: "broker", localServeAddr: "127.0.0.1", ...users };
+  const proxy = { proxyName: "broker", localServeAddr: "127.0.0.1", ...users, ...proxySettings };
   const topicOf = ({ name, type, queues }: TopicPlan) => ({
     topicName: name,
     readQueueNums: queues,

@@ -15,6 +15,8 @@ const brokerWithClients: Installation = {
   },
 };
 
+const broker: Installation = { ...ROCKETMQ, lacks: () => ROCKETMQ.lacks() || lacks("unshare", "nsenter", "ip") };
+
 await runSuites("RocketMQ", import.meta.url, {
   java: [CLIENTS.java, "java"],
   "java-old": [CLIENTS["java-old"], "java-old"],
@@ -25,4 +27,5 @@ await runSuites("RocketMQ", import.meta.url, {
   spring: [REMOTING_CLIENTS.spring, "spring"],
   go: [REMOTING_CLIENTS.go, "go"],
   rocketmq: [brokerWithClients, "rocketmq"],
+  original: [broker, "original"],
 });

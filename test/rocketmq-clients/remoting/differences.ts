@@ -1,10 +1,11 @@
 import type { Difference } from "../differences.js";
+import { REMOTING_ROWS } from "../original/remoting-rows.js";
 
-/** All results in which Quire differs from RocketMQ on purpose. */
+/** The results of the scenarios that the listed differences change. */
 export const REMOTING_DIFFERENCES: readonly Difference[] = [
   {
     scenarios: ["startPositions"],
     onQuire: { clustering: ["old,recent", "recent", "old,recent"] },
-    reason: "A consumer that names a time wants to begin there, also in a young queue.",
+    row: REMOTING_ROWS.startAtTime,
   },
 ];

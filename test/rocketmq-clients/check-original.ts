@@ -1,0 +1,29 @@
+/** Sends generated sequences of both protocols to Quire and to RocketMQ. */
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
+import { findDifferences, searchOf } from "../support/finder/find-differences.js";
+import { ClientStage, stageTests } from "../support/outside-clients/client-stage.js";
+import { originalBroker, quireBroker } from "./original/brokers.js";
+import { QUIRE_FLAGS } from "./original/settings.js";
+import { startOriginal } from "./original/start-original.js";
+import { rocketmqSubject } from "./original/subject.js";
+
+const stageTest = stageTests("rocketmq-remoting", (secured, remoting) =>
+  Object.assign(new ClientStage(secured), { remoting }),
+);
+const grpc = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+
+stageTest(
+  "Quire answers like RocketMQ, except for the listed differences",
+  async (stage) => {
+    const folder = join(stage.folder, "rocketmq");
+    mkdirSync(folder);
+    await using _server = await startOriginal(folder);
+    using original = originalBroker(folder);
+    using quire = quireBroker(stage.quire, { remoting: stage.remoting, grpc });
+    await findDifferences(rocketmqSubject({ original, quire }), searchOf("1-80", 12));
+  },
+  "none",
+  (nodeId) => ["--rocketmq-listen", grpc[nodeId - 1] ?? "", ...QUIRE_FLAGS],
+);
