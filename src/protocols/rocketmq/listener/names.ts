@@ -35,7 +35,10 @@ export const deadLetterTopicOf = (group: Given): string =>
  */
 export function clientNameOf(topic: string, neighbour: Resource): string {
   const prefix = prefixOf(neighbour);
-  return unescaped(topic.slice(topic.startsWith(prefix) ? prefix.length : 0).replace(/^DLQ\./, DEAD_LETTERS));
+  return topic
+    .slice(topic.startsWith(prefix) ? prefix.length : 0)
+    .replace(/^DLQ\./, DEAD_LETTERS)
+    .replaceAll(".", "%");
 }
 
 /** A group with such a name could otherwise reach the companion of another group's retry or dead-letter topic. */

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { MessageType, protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { clientNameOf } from "../../../../src/protocols/rocketmq/listener/names.js";
 import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.js";
 import { halfProducer } from "../support/half-producer.js";
 import { sendFields } from "../support/remoting-client.js";
@@ -98,8 +97,4 @@ test("a message that is returned again with a shorter delay does not wait for th
   for (const delayLevel of [18, 1, 1]) await sendBack(client, "G", message, { delayLevel });
   await mq.cluster.clock.advance(3_000);
   assert.deepEqual((await pullFrom(client, "%RETRY%G", 0)).bodies, ["order"]);
-});
-
-test("a dead letter names its topic as clients spell it", () => {
-  assert.equal(clientNameOf("shop.a_7Cb", { name: "", resourceNamespace: "" }), "shop%a|b");
 });

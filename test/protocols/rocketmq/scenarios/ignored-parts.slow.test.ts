@@ -31,7 +31,8 @@ test("each part of a request that has no effect is accepted, and logged once", (
         const receiptHandle = messages[0]?.systemProperties?.receiptHandle;
         await grpc.ok("ChangeInvisibleDuration", { ...names, receiptHandle, invisibleDuration, suspend: true });
       }
-      const parts = scenario.world.trace.lines().flatMap((line) => /ignored a part.* part="(.*?)"/.exec(line)?.[1] ?? []);
+      const lines = scenario.world.trace.lines();
+      const parts = lines.flatMap((line) => /ignored a part.* part="(.*?)"/.exec(line)?.[1] ?? []);
       assert.deepEqual(parts, [
         "__SHARDINGKEY in a transactional message",
         "TIMER_DEL_UNIQKEY",

@@ -33,7 +33,7 @@ test("a route names the answering broker and a queue for each partition, in the 
   const route = await mq.remoting(2).route("shop%Orders");
   const { brokerDatas, queueDatas } = JSON.parse(String(route.body));
   assert.deepEqual(brokerDatas, [
-    { brokerAddrs: { 0: "broker-2.invalid:9876" }, brokerName: "quire", cluster: "quire" },
+    { brokerAddrs: { 0: "broker-2.invalid:9876" }, brokerName: "quire", cluster: "quire", enableActingMaster: false },
   ]);
   assert.deepEqual(queueDatas, [
     { brokerName: "quire", perm: 6, readQueueNums: 3, topicSysFlag: 0, writeQueueNums: 3 },

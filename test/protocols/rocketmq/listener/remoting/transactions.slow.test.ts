@@ -118,6 +118,9 @@ suite("transactional messages of Remoting producers", () => {
       TRANSACTION_CHECK_TIMES: "1",
       UNIQ_KEY: "ID7",
       TAGS: "paid",
+      CLUSTER: "quire",
+      MSG_REGION: "DefaultRegion",
+      TRACE_ON: "true",
     });
     await second.end(transactionId, COMMIT);
     assert.deepEqual(await sortedValues(topic), [7]);
