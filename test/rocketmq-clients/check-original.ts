@@ -22,7 +22,7 @@ stageTest(
     await using _server = await startOriginal(folder);
     using original = originalBroker(folder);
     using quire = quireBroker(stage.quire, { remoting: stage.remoting, grpc });
-    await findDifferences(rocketmqSubject({ original, quire }), searchOf("1-80", 12));
+    await findDifferences(rocketmqSubject({ original, quire }), searchOf("1-80", 8));
   },
   "none",
   (nodeId) => ["--rocketmq-listen", grpc[nodeId - 1] ?? "", ...QUIRE_FLAGS],

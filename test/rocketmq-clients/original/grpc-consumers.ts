@@ -139,6 +139,8 @@ export const GRPC_CONSUMERS: Players<ConsumerKind> = {
   receive: (game, step) =>
     actAndWatch(game, async (side) => {
       const look = receiver(side, step);
+      // A backlog takes many receives, which must not use up the time for late messages.
+      await look();
       return async () => complete((await look()).view);
     }),
 
@@ -152,7 +154,7 @@ export const GRPC_CONSUMERS: Players<ConsumerKind> = {
     actAndWatch(game, async (side) => {
       const request = { client, consumer: "ordered", batchSize: 1 } as const;
       const all: Message[] = [];
-      return async () => {
+      const look = async (): Promise<Sighting> => {
         while ((await receive(side, request)).messages.length > 0) {
           const { caller, held, n, request: handle } = await heldBy(side, { ...request, which: 0 });
           await caller.ok("AckMessage", { ...handle, entries: [handle] }, LIMITS);
@@ -164,6 +166,8 @@ export const GRPC_CONSUMERS: Players<ConsumerKind> = {
         const sorted = all.toSorted((a, b) => keyOf(a).localeCompare(keyOf(b)));
         return complete({ received: sorted.map((each) => messageView(side, each, side.plan.consumers.ordered.topic)) });
       };
+      await look();
+      return look;
     }),
 
   ack: ({ sides }, step) =>
