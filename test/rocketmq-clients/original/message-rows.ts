@@ -30,7 +30,7 @@ function selectsNoInteger({ field, original, quire, step, parents }: Found): boo
 }
 
 const filterOf = ({ step }: Found): string => ("filter" in step ? step.filter.expression : "");
-const OWN_SYNTAX = ["city LIKE 'O%'", "city > 'A'"];
+const OWN_SYNTAX = ["city LIKE 'O%'", "city > 'A'", "n IN (1, 2)"];
 const REFUSED_SYNTAX = ["Paid | Shipped", "||", "n = amount", "n + 1 > 2"];
 
 export const MESSAGE_ROWS = {
@@ -168,7 +168,8 @@ export const MESSAGE_ROWS = {
   filterLanguage: {
     area: "Filters",
     inQuire:
-      "SQL92 also has `LIKE` and orders texts. It cannot compare two properties, and refuses trailing text that " +
+      "SQL92 also has `LIKE` and lists of numbers, and orders texts. " +
+      "It cannot compare two properties, and refuses trailing text that " +
       "RocketMQ ignores. A tag filter with a single `\\|` or without a tag is refused.",
     reason:
       "All protocols share [one language of filters](docs/build/filters.md). A mistyped filter would skip messages.",

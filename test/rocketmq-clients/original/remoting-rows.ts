@@ -51,6 +51,8 @@ export const REMOTING_ROWS = {
       if (step.kind === "lock") return locksMissingQueue(found);
       if (!isCode(found)) return quire === undefined && isOfRefusal(found);
       if (step.kind === "send" && step.delay?.when === "garbage") return original !== 0 && quire === 13;
+      // Oversized properties are reported before a bad name or queue.
+      if (step.kind === "send" && step.message.padding === 32_768) return are(found, 29, 13) || are(found, 17, 13);
       return quire === 29 && (step.kind === "bare" || hasBadName(found));
     },
   },
