@@ -170,7 +170,7 @@ export const MESSAGE_ROWS = {
     inQuire:
       "SQL92 also has `LIKE` and lists of numbers, and orders texts. " +
       "It cannot compare two properties, and refuses trailing text that " +
-      "RocketMQ ignores. A tag filter with a single `\\|` or without a tag is refused.",
+      "RocketMQ ignores. A tag filter with a single `|` or without a tag is refused.",
     reason:
       "All protocols share [one language of filters](docs/build/filters.md). A mistyped filter would skip messages.",
     covers: (found) =>
