@@ -71,6 +71,7 @@ const queueFields = async (side: Side, { topic, queueId }: Queue) => ({ topic: a
 const factsOf = (side: Side, { topic, queueId }: Queue): Facts => ({
   hasLocked: side.hasLocked,
   startsAtTime: side.plan.consumeFromWhere === "CONSUME_FROM_TIMESTAMP",
+  storesStart: side.plan.consumeType === "CONSUME_PASSIVELY" && side.plan.consumeFromWhere.endsWith("LAST_OFFSET"),
   hasQueue: queueId < side.queuesOf(topic) && side.isUsed(topic),
   end: side.stored(topic).filter((message) => message.queueId === queueId).length,
 });

@@ -124,12 +124,13 @@ export const REMOTING_ROWS = {
   },
   emptyQueueStart: {
     area: "Offsets",
-    inQuire: "A new group starts an empty queue at 0. RocketMQ lets the client ask for the end.",
+    inQuire:
+      "A new group starts an empty queue at 0, whereas RocketMQ lets the client ask for the end. The first query of " +
+      "a push consumer with `CONSUME_FROM_LAST_OFFSET` stores the start in all queues.",
     reason: "The consumer would miss a message that arrives between its two requests.",
     covers: (found) =>
       found.step.kind === "queryOffset" &&
-      found.step.setZeroIfNotFound !== false &&
-      factsOf(found).end === 0 &&
+      (found.step.setZeroIfNotFound === false ? factsOf(found).storesStart === true : factsOf(found).end === 0) &&
       ((found.field === "code" && are(found, 22, 0)) ||
         (found.field === "fields.offset" && are(found, undefined, "0"))),
   },

@@ -46,6 +46,7 @@ export interface Queue {
 export interface Facts {
   readonly hasLocked: boolean;
   readonly startsAtTime: boolean;
+  readonly storesStart: boolean;
   readonly hasQueue: boolean;
   /** The number of messages in the queue. */
   readonly end: number;

@@ -10,7 +10,7 @@ import type { Side } from "./side.js";
 type Fields = Record<string, unknown>;
 
 const OFFSET_ID = /^[0-9A-F]{32}$/;
-const GENERATED_ID = /^[0-9A-F]{32,}$/;
+const GENERATED_ID = /^([0-9A-F]{32,}|[0-9a-f]{8}-[0-9a-f-]{27})$/;
 
 /** Both brokers get the same times from their clients, so a time that has passed is one that the broker has set. */
 export function timeView({ plan }: Side, ms: number): number | string {
