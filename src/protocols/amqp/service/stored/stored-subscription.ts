@@ -118,7 +118,7 @@ export class StoredSubscription implements Subscription, WorkerUser {
     const unwatch = onAbort(call.signal, () => void this.close());
     onAbort(signal, unwatch);
     await this.#join(amqpLimits.leaderWaitMs);
-    // The first credit then reaches the leader before a message that is published after `consume-ok` is committed.
+    // The first credit then leaves with `consume-ok`. Messages with a TTL of 0 wait for it at the leader.
     await work.until("linked", amqpLimits.leaderWaitMs);
     if (this.#queue.current() === undefined) throw amqpQueueNotFound(this.#queue.info);
     call.signal.throwIfAborted();

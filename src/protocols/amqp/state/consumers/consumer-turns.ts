@@ -5,6 +5,8 @@ import type { Taker } from "../../../../core/broker/queues/queues-port.js";
 import type { ServedGroupState } from "../../../../core/broker/queues/state/served-group-state.js";
 import { brokerOfWorker } from "../../model/worker-id.js";
 
+const FIRST_CREDIT_MS = 1_000;
+
 type Leases = Pick<GroupLeases, "workers" | "hasAny">;
 
 /**
@@ -23,6 +25,9 @@ export class ConsumerTurns {
    * replicated order of the consumers.
    */
   #single: { readonly worker: string | undefined; predecessors: readonly string[] } | undefined;
+
+  /** The newest consumer, until its first credit arrives. That leaves its broker together with `consume-ok`. */
+  #starting: { readonly worker: string; readonly untilMs: number } | undefined;
 
   constructor(group: DispatcherGroup, state: ServedGroupState, leases: Leases) {
     this.#group = group;
@@ -60,11 +65,21 @@ export class ConsumerTurns {
     return wanted;
   }
 
+  awaitCredit(worker: string, nowMs: number): void {
+    this.#starting = { worker, untilMs: nowMs + FIRST_CREDIT_MS };
+  }
+
+  /** Whether a consumer has just joined, and may have room of which this leader does not know yet. */
+  isCreditDue(nowMs: number): boolean {
+    return this.#starting !== undefined && nowMs < this.#starting.untilMs;
+  }
+
   mayTake({ workerId }: Taker): boolean {
     return this.isSingle() ? workerId === this.#active() : this.#priorityOf(workerId) !== undefined;
   }
 
   offer(taker: Taker): void {
+    if (this.#starting?.worker === taker.workerId && taker.room > 0) this.#starting = undefined;
     const priority = this.#priorityOf(taker.workerId);
     if (priority !== undefined)
       this.#takersWithRoom.set(priority, (this.#takersWithRoom.get(priority) ?? new Set()).add(taker));

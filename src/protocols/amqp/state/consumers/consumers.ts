@@ -139,6 +139,7 @@ export class Consumers implements ConsumerRules {
       );
     }
     this.#absences?.delete(worker);
+    const isNew = !this.has(worker);
     const isJoined = await new Promise<boolean>((resolve, reject) => {
       this.#joining += 1;
       this.#write(
@@ -159,6 +160,7 @@ export class Consumers implements ConsumerRules {
     });
     if (isJoined && isSerial !== true && group.info.amqp?.ownsTopic !== true)
       this.#parallel = (this.#parallel ?? new Set()).add(worker);
+    if (isJoined && isNew) this.turns.awaitCredit(worker, partition.services.nowMs());
     const taker = group.takerOf(worker);
     if (taker !== undefined) this.turns.offer(taker);
     partition.rouse();

@@ -70,7 +70,8 @@ export class MessageExpiry {
     const { nowMs, isNew } = this.#parts;
     if (expiresMs - readyMs >= OFFER_MS || (readyMs + OFFER_MS <= nowMs() && !isNew(offset)))
       return this.#times.push(expiresMs, offset);
-    this.#arriving.push(readyMs, offset);
+    // A slow commit must not use up the time in which an incomplete round is repeated.
+    this.#arriving.push(Math.max(readyMs, nowMs() - OFFER_MS / 2), offset);
     this.#arrivingUntil.set(offset, expiresMs);
   }
 

@@ -218,7 +218,7 @@ export class MessageLimits implements MessageRules {
     const { partition, state, group } = this.#parts;
     const nowMs = partition.services.nowMs();
     if (!this.#isPaused()) {
-      this.#expiry?.offered(this.#round.nowMs, isComplete && !this.isReading);
+      this.#expiry?.offered(this.#round.nowMs, isComplete && !this.isReading && !this.#turns.isCreditDue(nowMs));
       if (this.#expiry !== undefined && this.expire(nowMs) && isComplete && !this.#dropHead()) this.#wake();
       if (this.leaving > 0 && expiresByItself(partition.replica, group.info.settings))
         this.#removals.propose(this.#letters.size);

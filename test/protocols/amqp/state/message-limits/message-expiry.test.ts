@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../../src/base/errors.js";
+import { answerRequest } from "../../../../../src/core/broker/queues/partition-requests.js";
 import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
+import { AT } from "../../../../core/broker/fixture.js";
 import { amqpGroup } from "./amqp-group.js";
 
 const DLX = { deadLetterExchange: "dlx" };
@@ -69,6 +71,23 @@ test("a TTL of 0 delivers to a waiting consumer after a slow commit too", async 
   };
   await queue.publish(["taken", "no room"]);
   assert.deepEqual([queue.delivered(), queue.letters], [["taken"], ["no room expired"]]);
+});
+
+test("a TTL of 0 waits for the first credit of a consumer that has just joined, but not for long", async () => {
+  const queue = await amqpGroup({ ...DLX, messageTtlMs: 0 });
+  const join = async (worker: string) => {
+    const request = { ...AT, kind: "join", group: 1, worker, priority: 0, isExclusive: false } as const;
+    await Promise.all([answerRequest(queue.dispatcher(), request), queue.pass()]);
+  };
+  await join(queue.consumer.workerId);
+  await queue.publish(["taken", "no room"]);
+  await queue.giveRoom(1);
+  await queue.pass(200);
+  assert.deepEqual([queue.delivered(), queue.letters], [["taken"], ["no room expired"]]);
+  await join("silent");
+  await queue.publish(["nobody"]);
+  await queue.pass(1_100);
+  assert.deepEqual(queue.letters.at(-1), "nobody expired");
 });
 
 test("the TTL of a delayed message counts from its due time", async () => {
