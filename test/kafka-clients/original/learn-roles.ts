@@ -8,6 +8,12 @@ export function learnRoles(roles: Map<string, unknown>, call: Call, answer: Answ
   const learn = (name: string, value: unknown): void => void roles.set(`${client}.${name}`, value);
   if (api === "CreateAcls") roles.set("hasAcls", true);
   if (api === "JoinGroup" && answer.errorCode === ErrorCode.MEMBER_ID_REQUIRED) learn("member", answer.memberId);
+  if (
+    api === "JoinGroup" &&
+    answer.errorCode === ErrorCode.UNKNOWN_MEMBER_ID &&
+    request.memberId === roles.get(`${client}.member`)
+  )
+    roles.delete(`${client}.member`);
   if (api === "Produce") learnSequence(roles, call, answer);
   if (answer.errorCode !== 0) return;
   if (api === "InitProducerId" || (api === "EndTxn" && version >= 5)) {

@@ -65,6 +65,11 @@ export class Side {
     const answer = await answering;
     if (answer !== CLOSED) learnRoles(this.#roles, call, answer);
     if (call.api === "JoinGroup" && answer.errorCode === 0) this.#joins.set(call.client ?? "", call);
+    // A member that has got its id must use it, or the next rebalance would wait for it.
+    if (call.api === "JoinGroup" && answer.errorCode === ErrorCode.MEMBER_ID_REQUIRED) {
+      const again = { ...call, request: { ...call.request, memberId: answer.memberId } };
+      return { ...answer, joined: await this.#ask(nodeId, again) };
+    }
     return others.length === 0 ? answer : { ...answer, others };
   }
 

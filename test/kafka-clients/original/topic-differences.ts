@@ -163,7 +163,8 @@ export const TOPIC_DIFFERENCES: readonly Difference<Step>[] = [
     reason: "Each of the errors is true.",
     covers: anyOf(
       codes("CreateTopics", INVALID_DEFINITION, INVALID_DEFINITION),
-      codes("DeleteRecords", ["UNKNOWN_TOPIC_OR_PARTITION"], ["POLICY_VIOLATION"]),
+      codes("DeleteRecords", ["UNKNOWN_TOPIC_OR_PARTITION"], ["POLICY_VIOLATION", "OFFSET_OUT_OF_RANGE"]),
+      besideError("quire", "INVALID_REQUEST", field("DeleteTopics", "name|topicId")),
       codes("DeleteTopics", ["TOPIC_AUTHORIZATION_FAILED"], ["UNKNOWN_TOPIC_OR_PARTITION"]),
       codes(
         "\\w*AlterConfigs",

@@ -101,7 +101,7 @@ export function classicGroupSteps(d: Drawer): Step[] {
   const consumer = dice.oneIn(2) && { protocolType: "consumer" };
   const metadata = (name: string) =>
     consumer ? encodeSubscription({ topics: ["other"], userData: Buffer.from(name) }) : Buffer.from(name);
-  const join = (): Step[] => {
+  const join = (): Step => {
     const name = client();
     const protocols = d.mostly(6, ["range"], ["sticky", "range"], ["sticky"], []);
     const fields: object = {
@@ -119,8 +119,7 @@ export function classicGroupSteps(d: Drawer): Step[] {
       ),
     };
     const version = d.versionOf("JoinGroup", isStatic ? 5 : 0);
-    // A member that has got its id must use it, or the next rebalance would wait for it.
-    return Array.from({ length: version >= 4 && !isStatic ? 2 : 1 }, () => joinGroup(d, name, fields, version));
+    return joinGroup(d, name, fields, version);
   };
   const member = (name: string) => ({ memberId: memberOf(d, name), ...instance(name) });
   const heartbeat = (): Step => {
