@@ -1,12 +1,24 @@
 """paho-mqtt as a client of ../ledger.ts."""
 import sys
 
-from paho.mqtt.client import CallbackAPIVersion, Client, MQTTv5
+from paho.mqtt import client as paho
+from paho.mqtt.client import CallbackAPIVersion, MQTTv5
 from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 
 role, port, version, qos, name, client_id = sys.argv[1:]
 must_subscribe = role == "subscribe"
+
+
+class Client(paho.Client):
+    """After two attempts to reconnect, paho 2.2 would repeat a PUBLISH in place of its PUBREL, and so send a copy."""
+
+    def _messages_reconnect_reset_out(self):
+        with self._out_message_mutex:
+            for message in self._out_messages.values():
+                if message.state == paho.mqtt_ms_resend_pubrel:
+                    message.state = paho.mqtt_ms_wait_for_pubcomp
+            super()._messages_reconnect_reset_out()
 
 
 def on_connect(client, userdata, flags, reason, properties):
