@@ -159,7 +159,7 @@ const DELIVERIES: readonly Row[] = [
     area: "Client's limits",
     inQuire:
       "Receive Maximum and Maximum Packet Size hold exactly. Mosquitto exceeds the former when it resends, and the " +
-      "latter by a few bytes. A message that is too large uses up its Receive Maximum for good.",
+      "latter by a few bytes. There, a message that is too large keeps its place in the window for good.",
     reason: STANDARD,
     covers: outcomes({
       "a smaller window after a reconnect": ["connack, s gets m q1 dup, s gets n q1 dup", "connack, s gets m q1 dup"],

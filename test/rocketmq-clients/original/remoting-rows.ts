@@ -67,13 +67,14 @@ export const REMOTING_ROWS = {
   repetitions: {
     area: "Remoting sends",
     inQuire:
-      "The prompt repetition of a delayed send, of a transactional send or of a returned message is stored once.",
+      "The prompt repetition of a delayed send, of a transactional send or of a request for a retry is stored once.",
     reason: "Clients repeat a request whose answer was lost.",
   },
   replies: {
     area: "Replies",
     inQuire:
-      "A reply is not stored, and its requester does not confirm it. Its send succeeds even if nobody waits any more.",
+      "A reply is not stored, and its requester does not confirm it. Its send succeeds even if nobody waits any more. " +
+      "Below feature level 11, it reaches only a requester at the same broker.",
     reason:
       "After RocketMQ's error, the consumer handles the request again, although no attempt can reach the requester.",
     covers: (found) =>

@@ -93,10 +93,10 @@ export class ListedChannels {
     return count;
   }
 
-  /** @param vhost undefined for all */
-  connections(vhost: string | undefined): ListedConnection[] {
-    const selected = [...this.#owners.values()].filter((each) => each.vhost === (vhost ?? each.vhost));
-    return selected.slice(0, amqpLimits.listedChannels).map(({ describe }) => describe());
+  /** Leaves out the connections that have ended, or are still in their handshake. */
+  connections(ids: readonly string[]): ListedConnection[] {
+    const wanted = new Set(ids);
+    return [...this.#owners.values()].map(({ describe }) => describe()).filter(({ id }) => wanted.has(id));
   }
 
   /** @param vhost undefined for all */

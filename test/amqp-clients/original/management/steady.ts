@@ -33,7 +33,8 @@ function steadyValue(json: unknown, own: Own, key = ""): unknown {
   if (key === "value" || key === "limits") return Object.fromEntries(limitsIn(json));
   if (VARYING.has(key)) return typeof json;
   if (key === "peer_port") return own.ports.get(json) ?? json;
-  if (key === "properties_key") return withoutHash(String(json));
+  // The form of a space is a row of the list.
+  if (key === "properties_key") return withoutHash(String(json)).replaceAll("+", "%20");
   if (Array.isArray(json)) return json.map((item) => steadyValue(item, own));
   return typeof json === "object" && json !== null
     ? mapFields(json, (part, name) => steadyValue(part, own, name))

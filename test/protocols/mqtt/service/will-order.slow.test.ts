@@ -36,13 +36,17 @@ for (const [fault, cause] of Object.entries(FAULTS)) {
 test("a broker that sends its clients away for its sick disk publishes the wills of those that do not return", () =>
   MqttScenario.run(async (mqtt) => {
     const watcher = await watching(mqtt);
+    // The lines to the coordinators then outlast the fault, so that no coordinator misses the broker.
+    await mqtt.client.quire.admin.drainBroker(1);
+    await mqtt.scenario.sleep(5_000);
     const clients = [
       await mqtt.raw(1, { clientId: "returns", ...willOf("returns", false) }),
       await mqtt.raw(1, { clientId: "gone", ...willOf("gone", false) }),
     ];
     mqtt.broker(1).disk.failWrites("EIO", 3_600_000);
-    await mqtt.client.quire.topic("changes-the-metadata").create();
+    const creating = mqtt.client.quire.topic("changes-the-metadata").create();
     await Promise.all(clients.map((client) => client.ended()));
+    await Promise.all([creating, mqtt.scenario.sleep(mqttLimits.graceMs - 1_000)]);
     const returned = await mqtt.raw(2, { clientId: "returns", ...willOf("returns", false) });
     assert.deepEqual(await mqtt.payloads(watcher), []);
     await mqtt.scenario.sleep(mqttLimits.graceMs);

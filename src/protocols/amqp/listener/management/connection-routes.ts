@@ -2,17 +2,21 @@
 
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { splitAddress } from "../../../../base/address.js";
+import { groupBy } from "../../../../base/algorithms/group-by.js";
 import type {
   ConnectionDescription,
   ConnectionSelection,
 } from "../../../../base/connections/connection-description.js";
 import { connectionNotFound, isConnectionId } from "../../../../base/connections/connection-id.js";
 import { type ConnectionPlace, placeOf } from "../../../../base/connections/connection-query.js";
+import { QuireError } from "../../../../base/errors.js";
 import { features, supports } from "../../../../base/feature-level.js";
+import type { NodeId } from "../../../../base/ids.js";
 import { requireFeature } from "../../../../base/refusals.js";
 import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists.js";
 import { audited } from "../../../../server/routing/audited.js";
 import { closeConnection, listConnections } from "../../../../server/routing/connections.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
 import { onVhost } from "../../model/amqp-permissions.js";
 import { nodeName } from "../../model/node-name.js";
 import type { ListedConnection } from "../../service/listed-channels.js";
@@ -30,7 +34,7 @@ export const connectionRoutes: Routes = {
   async "GET vhosts/:vhost/connections"(request) {
     const all = await amqpConnections(request);
     requireFeature(request.routing.view.featureLevel, features.listedConnections);
-    const inVhost = (await described(request, all)).filter(({ vhost }) => vhost === request.vhost);
+    const inVhost = (await described(request, all, true)).filter(({ vhost }) => vhost === request.vhost);
     return await listedByName(inVhost, request);
   },
   async "GET connections/username/:name"(request) {
@@ -87,15 +91,29 @@ export async function existingConnection(request: ApiRequest): Promise<Connectio
   return connection;
 }
 
-/** Adds what only AMQP knows. A connection that is still in its handshake has no such details. */
-async function described(request: ApiRequest, connections: readonly ConnectionDescription[]) {
-  const { routing, vhost, call } = request;
+/**
+ * Adds what only AMQP knows. A connection that is still in its handshake has no such details.
+ *
+ * @param needsDetails whether a broker that does not answer is an error
+ */
+async function described(request: ApiRequest, connections: readonly ConnectionDescription[], needsDetails = false) {
+  const { routing, call } = request;
   const lane = laneOf(request);
   const details = new Map<string, ListedConnection>();
+  const describeAt = async ([nodeId, own]: [NodeId, readonly ConnectionDescription[]]): Promise<void> => {
+    for (let at = 0; at < own.length; at += amqpLimits.listedChannels) {
+      const ids = own.slice(at, at + amqpLimits.listedChannels).map(({ id }) => id);
+      const some = await routing.amqp.temporary.listConnections(nodeId, ids, call);
+      if (some === undefined && needsDetails)
+        throw new QuireError("BROKER_UNREACHABLE", `broker ${nodeId} has not described its connections; try again`);
+      if (some === undefined) return;
+      await lane.each(some, (each) => {
+        if (may(request, onVhost("describe", each.vhost))) details.set(each.id, each);
+      });
+    }
+  };
   if (supports(routing.view, features.listedConnections))
-    await lane.each(await routing.amqp.temporary.listConnections(vhost, call), (each) => {
-      if (may(request, onVhost("describe", each.vhost))) details.set(each.id, each);
-    });
+    await Promise.all([...groupBy(connections, ({ nodeId }) => nodeId as NodeId)].map(describeAt));
   return await mapInTurns(lane, connections, (each) => connectionJson(each, details.get(each.id)));
 }
 

@@ -95,7 +95,6 @@ function statusJson(queue: CountedQueue, { routing }: ApiRequest) {
   const { type, exclusive, policy, nodeId, ready, unacknowledged = 0, consumers } = queue;
   const known = (count: number): number | undefined => (ready === undefined ? undefined : count);
   const rules = routing.amqp.topology.queue(queue)?.rules;
-  const hasStats = (queue.received ?? queue.publishedPerSecond ?? queue.deliveredPerSecond) !== undefined;
   // A literal that begins with a spread would cost a hidden class for each queue.
   return {
     type,
@@ -110,14 +109,12 @@ function statusJson(queue: CountedQueue, { routing }: ApiRequest) {
     messages: known((ready ?? 0) + unacknowledged),
     messages_ready: ready,
     messages_unacknowledged: known(unacknowledged),
-    message_stats: hasStats
-      ? {
-          publish: queue.received,
-          ack: queue.acknowledged,
-          publish_details: rate(queue.publishedPerSecond),
-          deliver_get_details: rate(queue.deliveredPerSecond),
-          ack_details: rate(queue.acknowledgedPerSecond),
-        }
-      : undefined,
+    message_stats: {
+      publish: queue.received,
+      ack: queue.acknowledged,
+      publish_details: rate(queue.publishedPerSecond),
+      deliver_get_details: rate(queue.deliveredPerSecond),
+      ack_details: rate(queue.acknowledgedPerSecond),
+    },
   };
 }

@@ -307,11 +307,11 @@ async function listBindings(request: ApiRequest, matches: (binding: BindingSpec)
 async function existingBinding(request: ApiRequest): Promise<BindingSpec> {
   const { key } = request.parameters;
   const between = await visibleBindings(request, isBetween(request));
-  // Release 0.4.0 writes a space as %20.
-  const wanted = key?.replaceAll("%20", "+");
   const binding =
-    between.find((each) => propertiesKey(each) === wanted) ??
-    between.find((each) => each.arguments.length === 0 && each.routingKey === key);
+    between.find((each) => propertiesKey(each) === key) ??
+    between.find((each) => each.arguments.length === 0 && each.routingKey === key) ??
+    // RabbitMQ writes a space as a plus.
+    between.find((each) => propertiesKey(each) === key?.replaceAll("+", "%20"));
   if (binding === undefined) throw notFound("no such binding; list the bindings, and use the properties_key of one");
   return binding;
 }
@@ -322,8 +322,7 @@ const keyedJson = (binding: BindingSpec) => ({ ...bindingJson(binding), properti
 function propertiesKey(binding: BindingSpec): string {
   const escaped = bytesOf(binding.routingKey)
     .toString("latin1")
-    .replace(/[^\w.-]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0")}`)
-    .replaceAll("%20", "+");
+    .replace(/[^\w.-]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0")}`);
   if (binding.arguments.length === 0) return escaped || "~";
   return `${escaped}~${createHash("sha256").update(bindingKey(binding)).digest("base64url").slice(0, 16)}`;
 }

@@ -2,10 +2,12 @@
  * The queues that live in the memory of the broker that declared them, as any broker sees them. Nothing here checks a
  * permission.
  */
+
 import type { Authored } from "../../../../base/access/authors.js";
 import type { OpenBytePipe } from "../../../../base/byte-pipe.js";
 import type { CallContext } from "../../../../base/call-context.js";
 import type { QuireError } from "../../../../base/errors.js";
+import type { NodeId } from "../../../../base/ids.js";
 import type { Sliced } from "../../../../base/scheduler/sliced.js";
 import type { BrokerInfo } from "../../../../core/cluster/view.js";
 import type { FieldTable } from "../../model/field-table.js";
@@ -95,8 +97,12 @@ export interface TemporaryQueues {
   /** The same for channels. `listChannels` needs feature level 10. */
   readonly channels: ListedChannels;
   listChannels(vhost: string | undefined, context: CallContext): Promise<ListedChannel[]>;
-  /** Needs feature level 11. */
-  listConnections(vhost: string | undefined, context: CallContext): Promise<ListedConnection[]>;
+  /** Describes some connections of one broker. Returns undefined if it does not answer. Needs feature level 11. */
+  listConnections(
+    nodeId: NodeId,
+    ids: readonly string[],
+    context: CallContext,
+  ): Promise<readonly ListedConnection[] | undefined>;
   /**
    * Opens an address for direct replies to a channel. `receive` gets each reply once, and drops it if the client reads
    * too slowly.

@@ -1,6 +1,7 @@
 import type { OpenBytePipe } from "../../../../base/byte-pipe.js";
 import type { CallContext } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
+import type { NodeId } from "../../../../base/ids.js";
 import { type Sliced, scan } from "../../../../base/scheduler/sliced.js";
 import { temporaryLimits } from "../../model/amqp-limits.js";
 import { describeObject } from "../../model/amqp-refusals.js";
@@ -220,8 +221,13 @@ class BrokerTemporaryQueues implements TemporaryQueues {
     return [...this.channels.of(vhost), ...(await this.#remote.channels(vhost, context))];
   }
 
-  async listConnections(vhost: string | undefined, context: CallContext): Promise<ListedConnection[]> {
-    return [...this.channels.connections(vhost), ...(await this.#remote.connections(vhost, context))];
+  async listConnections(
+    nodeId: NodeId,
+    ids: readonly string[],
+    context: CallContext,
+  ): Promise<readonly ListedConnection[] | undefined> {
+    if (nodeId === this.#parts.routing.view.self) return this.channels.connections(ids);
+    return await this.#remote.connections(nodeId, ids, context);
   }
 
   openReplyAddress(vhost: string, receive: (message: AmqpMessage) => void): ReplyAddress {

@@ -3,6 +3,7 @@ import { InvariantError } from "../../../../base/assert.js";
 import { keyedWrites } from "../../../../base/connections/subscription-log.js";
 import { QuireError, toQuireError } from "../../../../base/errors.js";
 import type { AcksName } from "../../../../base/records/record-batch.js";
+import { sizeLimitsOf } from "../../../../base/topics/size-limits.js";
 import type { ProduceResult } from "../../../../core/broker/data-plane-port.js";
 import { fullAdmissionFor } from "../../../../core/broker/write/produce-admission.js";
 import type { TopicSettings } from "../../../../core/cluster/view.js";
@@ -179,7 +180,7 @@ export class ProduceHandler {
       const settings = this.#edge.routing.view.topic(topic)?.settings;
       if (batch.kafka?.firstKeyless !== 0 && settings !== undefined) call.subscriptions?.touch(keyedWrites(topic));
       call.charge({ bytesInPerSecond: batch.body.length, recordsInPerSecond: batch.recordCount });
-      const preparing = this.#prepare(batch, settings);
+      const preparing = this.#prepare(batch, settings, call);
       if (preparing === undefined) return this.#pass(pending, written, batch);
       return preparing
         .then((completed) => this.#pass(pending, written, completed))
@@ -191,12 +192,20 @@ export class ProduceHandler {
   }
 
   /** Returns undefined if the batch can be stored as it is. */
-  #prepare(batch: OfferedKafkaBatch, settings: TopicSettings | undefined): Promise<OfferedKafkaBatch> | undefined {
+  #prepare(
+    batch: OfferedKafkaBatch,
+    settings: TopicSettings | undefined,
+    call: KafkaCall,
+  ): Promise<OfferedKafkaBatch> | undefined {
     const completing = batch.lacksMaxTimestamp ? this.#timestamps.complete(batch) : undefined;
     const compression = settings && otherCompressionFor(settings, batch.body);
     if (!settings || !compression || this.#edge.settings.exactConfigs?.() !== true) return completing;
+    const sizeLimits = sizeLimitsOf(this.#edge.settings, settings);
+    // A small batch can unpack to a thousand times its size, which a quota must see.
+    const charge = (bytes: number): void =>
+      void call.charge({ bytesInPerSecond: Math.max(0, bytes - batch.body.length) });
     return (completing ?? Promise.resolve(batch)).then((completed) =>
-      this.#recompressor.recompress(completed, compression, settings.batchBytesMax),
+      this.#recompressor.recompress(completed, compression, sizeLimits, charge),
     );
   }
 

@@ -6,6 +6,7 @@ import {
   kafkaAttributesOf,
   kafkaCompressionOf,
 } from "../../../../base/records/kafka-batch.js";
+import type { SizeLimits } from "../../../../base/topics/size-limits.js";
 import type { TopicSettings } from "../../../../core/cluster/view.js";
 import { loadCodec } from "../../../../wire/compression/codecs.js";
 import { compressSnappy } from "../../../../wire/compression/snappy.js";
@@ -38,21 +39,30 @@ export class Recompressor {
   readonly #slots = new Slots(UNPACKING_MAX);
 
   /**
-   * Returns the batch itself if either form exceeds `bytesMax`. The limit thus applies to what the producer has sent,
-   * which is the only size that it can control.
+   * Returns the batch itself if either form exceeds a limit. The limits thus apply to what the producer has sent, which
+   * is the only size that it can control.
    *
+   * @param unpacked is told the size of the uncompressed records, which decides the cost
    * @throws QuireError CORRUPT_BATCH, INVALID_FIELD, UNSUPPORTED
    */
-  async recompress(batch: OfferedKafkaBatch, name: CompressionName, bytesMax: number): Promise<OfferedKafkaBatch> {
-    if (batch.body.length > bytesMax) return batch;
+  async recompress(
+    batch: OfferedKafkaBatch,
+    name: CompressionName,
+    { batchBytesMax, recordBytesMax }: SizeLimits,
+    unpacked: (bytes: number) => void,
+  ): Promise<OfferedKafkaBatch> {
+    if (batch.body.length > batchBytesMax) return batch;
     await this.#slots.acquire();
     try {
       const records = await uncompressKafkaRecords(kafkaCompressionOf(batch.body), batch.body.subarray(At.records));
+      unpacked(records.length);
       const packed = await compress(name, records);
-      if (At.records + packed.length > bytesMax) return batch;
+      if (At.records + packed.length > batchBytesMax) return batch;
       const body = withRecords(batch.body, packed, KafkaCompression[name]);
+      if (name !== "none") return { ...batch, body, uncompressedBytes: body.length };
       // Readers rely on the check of every uncompressed batch.
-      return name === "none" ? offerKafkaBatch(body) : { ...batch, body, uncompressedBytes: body.length };
+      const checked = offerKafkaBatch(body);
+      return checked.kafka.largestBytes > recordBytesMax ? batch : checked;
     } finally {
       this.#slots.release();
     }

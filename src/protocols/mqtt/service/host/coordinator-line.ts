@@ -137,7 +137,8 @@ export class CoordinatorLine {
    */
   async endAfterGrace(connectionId: number): Promise<void> {
     const { clock, mqtt } = this.#routing;
-    await pause(clock, mqttLimits.graceMs, mqtt.stopped);
+    // A client that returns at the last moment first waits for this connection to leave.
+    await pause(clock, mqttLimits.graceMs + 2 * mqttLimits.takeoverMs, mqtt.stopped);
     if (!mqtt.stopped.aborted) this.ask(connectionId, { kind: "disconnect", sendsWill: true });
   }
 

@@ -38,14 +38,14 @@ test("a connection of another broker has its virtual host and tuning, and its ch
   assert.equal((await api("GET connections/missing")).status, 404);
 });
 
-test("bindings are sorted, a space in their key is a plus, and amq.default is the default exchange at both ends", async () => {
+test("bindings are sorted, a plus in a key also finds a space, and amq.default is the default exchange at both ends", async () => {
   const vhost = await newVhost();
   const between = `bindings/${vhost}/e/amq.topic/e/amq.direct`;
   for (const key of ["z", "a b", "a+b", "c d"]) await api(`POST ${between}`, { routing_key: key });
   const keys = async () => (await json(`GET ${between}`)).map(({ properties_key: key }: Message) => key);
-  assert.deepEqual(await keys(), ["a+b", "a%2Bb", "c+d", "z"]);
-  for (const key of ["a+b", "c%20d"]) await api(`DELETE ${between}/${encodeURIComponent(key)}`);
-  assert.deepEqual(await keys(), ["a%2Bb", "z"]);
+  assert.deepEqual(await keys(), ["a%20b", "a%2Bb", "c%20d", "z"]);
+  for (const key of ["a+b", "c+d"]) await api(`DELETE ${between}/${encodeURIComponent(key)}`);
+  assert.deepEqual(await keys(), ["a%20b", "z"]);
   const refused = await api(`POST bindings/${vhost}/e/amq.topic/e/amq.default`);
   assert.deepEqual([refused.status, refused.json.error], [401, "not_authorised"]);
 });

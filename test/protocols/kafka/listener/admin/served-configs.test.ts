@@ -76,6 +76,9 @@ test("the limit of a batch applies to what the producer has sent, and damaged re
   assert.equal(kafkaCompressionOf(await kafka.fetch("plain", 0)), PACKINGS.gzip[0]);
   const damaged = kafkaBatch(RECORDS, { packing: "gzip", damage: (bytes) => bytes.subarray(0, -9) });
   assert.equal((await kafka.produce("plain", damaged)).errorCode, ErrorCode.INVALID_RECORD);
+  await kafka.create("usual", { "compression.type": "uncompressed" });
+  const large = kafkaBatch([kafkaRecord("a", "x".repeat(1_500_000))], { packing: "gzip" });
+  assert.equal((await kafka.produce("usual", large)).errorCode, ErrorCode.NONE);
   await kafka.create("packed", { "compression.type": "zstd", "max.message.bytes": "2000" });
   assert.equal((await kafka.produce("packed", kafkaBatch(RECORDS))).errorCode, ErrorCode.MESSAGE_TOO_LARGE);
 });

@@ -86,7 +86,7 @@ export class GuestSession {
       case "channels":
         return this.#options.channels.of(note.vhost);
       case "connections":
-        return this.#options.channels.connections(note.vhost);
+        return this.#options.channels.connections(note.ids);
       case "purge":
         return this.#queueOf(note).purge();
       case "touch":

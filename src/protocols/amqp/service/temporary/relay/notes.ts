@@ -85,7 +85,7 @@ export type GuestNotes = {
   /** From feature level 10 on. */
   channels: Exchange<{ readonly vhost: string | undefined }, readonly ListedChannel[]>;
   /** From feature level 11 on. */
-  connections: Exchange<{ readonly vhost: string | undefined }, readonly ListedConnection[]>;
+  connections: Exchange<{ readonly ids: readonly string[] }, readonly ListedConnection[]>;
   purge: Exchange<AtQueue, number>;
   touch: Exchange<AtQueue, QueueCounts>;
   delete: Exchange<AtQueue<DeleteOptions>, number>;

@@ -95,8 +95,15 @@ export class RemoteOwners {
     return this.#askAll(context, async (owner) => (await owner.connect()?.ask({ kind: "channels", vhost })) ?? []);
   }
 
-  connections(vhost: string | undefined, context: CallContext): Promise<ListedConnection[]> {
-    return this.#askAll(context, async (owner) => (await owner.connect()?.ask({ kind: "connections", vhost })) ?? []);
+  /** Returns undefined if the broker does not answer in time. */
+  async connections(
+    nodeId: NodeId,
+    ids: readonly string[],
+    context: CallContext,
+  ): Promise<readonly ListedConnection[] | undefined> {
+    const asking = this.#ownerOf(nodeId)?.connect()?.ask({ kind: "connections", ids });
+    const waitMs = patienceMs(this.#parts, context) / 2;
+    return asking && (await within(this.#parts.routing.clock, waitMs, asking.catch(ignoreNoAnswer)));
   }
 
   close(): void {

@@ -97,7 +97,8 @@ async function takeBack(
       level: next,
     };
     // A request with another level is no repetition, and its retry may be due much sooner.
-    await retryLater(edge, { ...retry, id: `retry ${topic} ${at.partition} ${at.offset} ${id} ${next}` }, call);
+    const retryId = `retry ${topic} ${at.partition} ${at.offset} ${id}${level === 0 ? "" : ` ${level}`}`;
+    await retryLater(edge, { ...retry, id: retryId }, call);
   }
 }
 
