@@ -30,6 +30,17 @@ test("every broker lists the same members and announces their changes, and an un
     assert.match(String(await a.members()), /has no consumers/);
   }));
 
+test("a consumer that has seen a member hears of its departure, however soon that follows", () =>
+  runGroupScenario(async ({ scenario, consumer, controller }) => {
+    const [a, b] = [await consumer("a", controller).join(), consumer("b", controller)];
+    await scenario.sleep(SECOND_MS);
+    await b.join();
+    assert.deepEqual(await a.members(), ["a", "b"]);
+    await b.leave();
+    assert.equal(a.notices, 1, "both changes fall into one wait");
+    await scenario.until(() => a.notices === 2, SECOND_MS);
+  }));
+
 test("a member outlasts its broker and its former connections, but not 120 s of silence", () =>
   runGroupScenario(async ({ scenario, consumer, controller, edges }) => {
     const [a, b, c] = [consumer("a"), consumer("b", edges[1]), consumer("c", controller)];

@@ -10,7 +10,7 @@ const QUIET_MS = 30;
 const WAIT_MS_MAX = 300;
 
 interface Watched {
-  /** The group at the last check. */
+  /** The group after its last change. */
   group: GroupInfo | undefined;
   /** The group's name as each client writes it. */
   readonly peers: Map<Peer, string>;
@@ -39,9 +39,7 @@ export class MemberNotices {
     this.#watched.set(name, watched);
     watched.peers.set(peer, clientName);
     this.#unwatch ??= groups.watchGroups((names) => {
-      const watchedNames = names.filter((changed) => this.#watched.has(changed));
-      for (const changed of watchedNames) this.#changed.add(changed);
-      if (watchedNames.length > 0) this.#check.soon();
+      for (const changed of names) this.#noteChange(changed);
     });
   }
 
@@ -54,15 +52,21 @@ export class MemberNotices {
     this.#unwatch = undefined;
   }
 
+  /** A change counts even if the next one undoes it, because a client may have rebalanced between the two. */
+  #noteChange(name: string): void {
+    const watched = this.#watched.get(name);
+    if (watched === undefined) return;
+    const before = watched.group;
+    watched.group = this.#routing.groups.group(name);
+    if (!this.#changed.has(name) && !needsRebalance(before, watched.group)) return;
+    this.#changed.add(name);
+    this.#check.soon();
+  }
+
   #notify(): void {
     this.#check.taken();
     for (const name of this.#changed) {
-      const watched = this.#watched.get(name);
-      if (watched === undefined) continue;
-      const before = watched.group;
-      watched.group = this.#routing.groups.group(name);
-      if (!needsRebalance(before, watched.group)) continue;
-      for (const [peer, consumerGroup] of watched.peers)
+      for (const [peer, consumerGroup] of this.#watched.get(name)?.peers ?? [])
         peer.send(RequestCode.NOTIFY_CONSUMER_IDS_CHANGED, { consumerGroup });
     }
     this.#changed.clear();
