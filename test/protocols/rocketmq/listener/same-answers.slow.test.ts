@@ -5,6 +5,7 @@ import { MessageType, protoTimeOf } from "../../../../src/protocols/rocketmq/lis
 import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.js";
 import { halfProducer } from "../support/half-producer.js";
 import { sendFields } from "../support/remoting-client.js";
+import { batchBody } from "../support/remoting-frames.js";
 import { pullFrom, sendBack, subscribe } from "../support/remoting-pulls.js";
 import { startRocketmqCluster } from "../support/rocketmq-cluster.js";
 
@@ -97,4 +98,19 @@ test("a message that is returned again with a shorter delay does not wait for th
   for (const delayLevel of [18, 1, 1]) await sendBack(client, "G", message, { delayLevel });
   await mq.cluster.clock.advance(3_000);
   assert.deepEqual((await pullFrom(client, "%RETRY%G", 0)).bodies, ["order"]);
+});
+
+test("a pull that does not wait never takes the end of an earlier read for the end of the queue", async () => {
+  await create("Drained");
+  const client = mq.remoting();
+  const pull = (offset: number) => pullFrom(client, "Drained", offset, { fields: { maxMsgNums: 1 } });
+  await client.request(
+    RequestCode.SEND_BATCH_MESSAGE,
+    sendFields("Drained"),
+    batchBody([{ body: "a" }, { body: "b" }]),
+  );
+  assert.deepEqual((await pull(0)).range, [0, 2]);
+  await client.send("Drained", "c");
+  const { bodies, next, range } = await pull(1);
+  assert.deepEqual([bodies, next, range], [["b"], 2, [0, 3]]);
 });

@@ -80,9 +80,7 @@ async function answerPull(pull: Pull): Promise<Answer> {
   const verdict = cursor.isHeld ? await awaitAncestors(pull, cursor) : "open";
   if (verdict === "held") return answerOf(ResponseCode.PULL_NOT_FOUND, offset, cursor);
   if (verdict === "rewind") return answerOf(ResponseCode.PULL_RETRY_IMMEDIATELY, cursor.earliest, cursor);
-  if (isBrief(request) && cursor === opened && cursor.position >= cursor.latest)
-    cursor.latest = Math.max(cursor.latest, await offsetAt(edge.routing, request, { kind: "latest" }, call));
-  const messages = await awaitMessages(pull, cursor);
+  const messages = await (isBrief(request) && cursor === opened ? awaitCheckingEnd : awaitMessages)(pull, cursor);
   // The rules and the subscription may have changed during the wait.
   await call.require(toRead(edge, group, topic));
   if (filter !== EVERYTHING && !isSameMatcher(filter, filterOfPull(edge, peer, request)))
@@ -149,6 +147,15 @@ async function open(pull: Pull, filter: RecordMatcher): Promise<QueueCursor | An
   const start = { topic, topicId, partition, filter, offset, earliest, latest, group: request.group };
   slot.cursor = new QueueCursor(routing, start, request.isRetry ? withImplied(edge, lasting, request) : lasting);
   return slot.cursor;
+}
+
+/** A kept cursor may know an old end, and a consumer that reaches `maxOffset` takes its queue for drained. */
+async function awaitCheckingEnd(pull: Pull, cursor: QueueCursor): Promise<Buffer[]> {
+  const messages = cursor.position < cursor.latest ? await awaitMessages(pull, cursor) : [];
+  if (cursor.position < cursor.latest) return messages;
+  const latest = await offsetAt(pull.edge.routing, pull.request, { kind: "latest" }, pull.call);
+  cursor.latest = Math.max(cursor.latest, latest);
+  return messages.length > 0 ? messages : await awaitMessages(pull, cursor);
 }
 
 /**
