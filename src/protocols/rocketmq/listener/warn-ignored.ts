@@ -6,6 +6,8 @@ const REMEDIES = {
   TIMER_DEL_UNIQKEY: "the message is delivered and cancels nothing; use recallMessage with the handle of the send",
   "a delay or TRAN_MSG on a whole batch": "its messages are delivered at once; send them one by one",
   "suspend in ChangeInvisibleDuration": "the attempt counts; raise the attempts of the group",
+  "a lower offset from an orderly consumer":
+    "the group keeps its offset; to move it back, stop its consumers and use quire group reset",
 } as const;
 
 const warned = new WeakMap<object, Set<string>>();

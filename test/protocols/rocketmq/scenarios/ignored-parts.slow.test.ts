@@ -4,6 +4,7 @@ import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/message
 import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.js";
 import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
 import { Scenario } from "../../../simulation/scenarios/scenario.js";
+import { GroupConsumer } from "../support/group-consumer.js";
 import { RawClient } from "../support/raw-client.js";
 import { RemotingClient, sendFields } from "../support/remoting-client.js";
 import { batchBody } from "../support/remoting-frames.js";
@@ -31,13 +32,18 @@ test("each part of a request that has no effect is accepted, and logged once", (
         const receiptHandle = messages[0]?.systemProperties?.receiptHandle;
         await grpc.ok("ChangeInvisibleDuration", { ...names, receiptHandle, invisibleDuration, suspend: true });
       }
-      const lines = scenario.world.trace.lines();
-      const parts = lines.flatMap((line) => /ignored a part.* part="(.*?)"/.exec(line)?.[1] ?? []);
-      assert.deepEqual(parts, [
+      const parts = () =>
+        scenario.world.trace.lines().flatMap((line) => /ignored a part.* part="(.*?)"/.exec(line)?.[1] ?? []);
+      const orderly = await new GroupConsumer(() => remoting, "a", { group: "Orderly" }).join();
+      assert.deepEqual([await orderly.commit(0, 2), await orderly.commit(0, 1), await orderly.lock(0)], [0, 0, [0]]);
+      assert.deepEqual([await orderly.commit(0, 2), await orderly.commit(0, 2), parts().length], [0, 0, 4]);
+      assert.deepEqual([await orderly.commit(0, 1), await orderly.commit(0, 0), await orderly.offset(0)], [0, 0, 2]);
+      assert.deepEqual(parts(), [
         "__SHARDINGKEY in a transactional message",
         "TIMER_DEL_UNIQKEY",
         "a delay or TRAN_MSG on a whole batch",
         "suspend in ChangeInvisibleDuration",
+        "a lower offset from an orderly consumer",
       ]);
     },
     {},

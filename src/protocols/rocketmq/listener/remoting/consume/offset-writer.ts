@@ -4,6 +4,7 @@ import type { Offset } from "../../../../../base/ids.js";
 import { pause } from "../../../../../base/waiting.js";
 import type { OffsetCommit } from "../../../../../core/broker/group-offsets/group-offsets-port.js";
 import type { TopicPartition } from "../../../../../core/cluster/view.js";
+import { warnIgnored } from "../../warn-ignored.js";
 import type { RemotingEdge } from "../edge.js";
 import { brokerCall, openGroup } from "./ask-coordinator.js";
 
@@ -154,6 +155,9 @@ export class OffsetWriter {
         const outcome = outcomes instanceof QuireError ? outcomes : outcomes[at];
         const error = outcome instanceof QuireError ? outcome : undefined;
         if (error !== undefined && error.retry !== "never" && hasTime) return true;
+        const { offset, direction } = queue.inFlight as Update;
+        if (direction === "any" && typeof outcome === "number" && outcome > offset)
+          warnIgnored(this.#edge, "a lower offset from an orderly consumer", queue.topic);
         this.#finish(queue, error);
         return false;
       });
