@@ -103,6 +103,9 @@ async function heldBy(side: Side, step: { client: number; consumer: ConsumerRole
   return { caller, held, n, plan, deliveryAttempt, request: { ...names, messageId, receiptHandle } };
 }
 
+/** The `systemProperties` of the held messages whose invisible time was changed. */
+const changed = new WeakSet<object>();
+
 const complete = (view: object): Sighting => ({ view, isComplete: true });
 
 type ConsumerKind =
@@ -202,7 +205,7 @@ export const GRPC_CONSUMERS: Players<ConsumerKind> = {
       const answer = { status: protoView(status), receiptHandle: receiptHandle && "a handle" };
       const isChanged = status?.code === Code.OK;
       const system = held.get(n)?.systemProperties;
-      if (isChanged && system) Object.assign(system, { receiptHandle });
+      if (isChanged && system) changed.add(Object.assign(system, { receiptHandle }));
       const returns = isChanged && step.invisibleMs <= SHORT_DELAY_MS;
       // A push consumer changes the time only after a failure, and then drops the message.
       if (returns || (isChanged && plan.isPush)) held.delete(n);
@@ -226,11 +229,10 @@ export const GRPC_CONSUMERS: Players<ConsumerKind> = {
       const { caller, held, n, deliveryAttempt, request } = await heldBy(side, step);
       const attempts = { deliveryAttempt, maxDeliveryAttempts: deliveryAttempt };
       const answer = await caller.call("ForwardMessageToDeadLetterQueue", { ...request, ...attempts }, LIMITS);
-      return arrivals(
-        side,
-        { topics: ["briefDead"], count: held.delete(n) ? 1 : 0 },
-        () => protoView(answer) as object,
-      );
+      const wasChanged = changed.has(held.get(n)?.systemProperties ?? {});
+      const forwarded = { n: String(n), topic: request.topic.name, wasChanged };
+      const view = { ...(protoView(answer) as object), forwarded };
+      return arrivals(side, { topics: ["briefDead"], count: held.delete(n) ? 1 : 0 }, () => view);
     }),
 
   expire: (game, { client, message }) =>

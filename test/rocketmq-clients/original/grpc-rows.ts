@@ -123,6 +123,22 @@ export const GRPC_ROWS = {
     covers: (found) =>
       found.field === "receiptHandle" && are(found, "", "a handle") && at(found.answers.quire, "status.code") !== OK,
   },
+  forwardAfterChange: {
+    area: "Dead letters",
+    inQuire:
+      "A gRPC consumer can forward a message to the dead letters after a change of its invisible time. RocketMQ with " +
+      "a local proxy then buries the first message of its log instead.",
+    reason: "The receipt handle that RocketMQ returns for the change has lost the message's position.",
+    covers: ({ step, field, answers: { original, quire } }) =>
+      step.kind === "forward" &&
+      field.startsWith("messages.") &&
+      at(original, "forwarded.wasChanged") === true &&
+      at(quire, "messages.length") === 1 &&
+      at(quire, "messages.0.properties.n") === at(quire, "forwarded.n") &&
+      (at(original, "messages.0.properties.n") !== at(original, "forwarded.n") ||
+        at(original, "messages.0.properties.RETRY_TOPIC") !== at(original, "forwarded.topic")),
+    diverges: true,
+  },
   order: {
     area: "FIFO groups",
     inQuire:

@@ -1,4 +1,5 @@
 /** The differences in messages and filters, which both protocols share. */
+import { isDeepStrictEqual } from "node:util";
 import { NO_INTEGER } from "./plan.js";
 import { adds, are, at, endsWith, type Found, lacks, messageOf, propertyOf, type Row } from "./row.js";
 import { BODY_BYTES_MAX } from "./settings.js";
@@ -30,7 +31,13 @@ function selectsNoInteger({ field, original, quire, step, parents }: Found): boo
 }
 
 const filterOf = ({ step }: Found): string => ("filter" in step ? step.filter.expression : "");
-const OWN_SYNTAX = ["city LIKE 'O%'", "city > 'A'", "n IN (1, 2)"];
+/** The filters that only Quire can read, and the messages that they select. */
+const OWN_SYNTAX = new Map<string, (properties: { readonly n?: string; readonly city?: string }) => boolean>([
+  ["city LIKE 'O%'", ({ city = "" }) => city.startsWith("O")],
+  ["city > 'A'", ({ city = "" }) => city > "A"],
+  ["n IN (1, 2)", ({ n }) => n === "1" || n === "2"],
+]);
+const MALFORMED = ["n >", "city = Oslo'"];
 const REFUSED_SYNTAX = ["Paid | Shipped", "||", "n = amount", "n + 1 > 2"];
 
 export const MESSAGE_ROWS = {
@@ -175,8 +182,17 @@ export const MESSAGE_ROWS = {
       "All protocols share [one language of filters](docs/build/filters.md). A mistyped filter would skip messages.",
     covers: (found) =>
       found.field === "code" &&
-      ((OWN_SYNTAX.includes(filterOf(found)) && found.original === 23) ||
+      ((OWN_SYNTAX.has(filterOf(found)) && found.original === 23) ||
         (REFUSED_SYNTAX.includes(filterOf(found)) && found.quire === 23)),
+    diverges: true,
+  },
+  unreadableFilter: {
+    area: "Filters",
+    inQuire:
+      "An SQL92 filter inside a pull is applied, or refused with code 23. RocketMQ returns all messages if it cannot " +
+      "read the filter.",
+    reason: "Clients do not check SQL filters again, so the consumer would handle messages that it has excluded.",
+    covers: isIgnoredByOriginal,
     diverges: true,
   },
   filterNumbers: {
@@ -192,4 +208,15 @@ export const MESSAGE_ROWS = {
 
 function isRelative(found: Found): boolean {
   return ["TIMER_DELAY_MS", "TIMER_DELAY_SEC"].some((name) => at(found.parents.original, name) !== undefined);
+}
+
+function isIgnoredByOriginal(found: Found): boolean {
+  const { step, field, answers } = found;
+  if (step.kind !== "pull" || step.filterIn !== "pull") return false;
+  if (MALFORMED.includes(filterOf(found))) return field === "code" && found.quire === 23;
+  const selects = OWN_SYNTAX.get(filterOf(found));
+  const all = at(answers.original, "toEnd");
+  if (selects === undefined || field !== "toEnd" || !Array.isArray(all)) return false;
+  const selected = all.filter(({ properties }) => selects(properties));
+  return [0, 20].includes(Number(at(answers.quire, "code"))) && isDeepStrictEqual(selected, found.quire);
 }

@@ -4,6 +4,7 @@ import { RequestCode } from "../../../src/protocols/rocketmq/listener/remoting/c
 import { parseMessages, type RawFrame } from "../../protocols/rocketmq/support/remoting-frames.js";
 import { pullFrom } from "../../protocols/rocketmq/support/remoting-pulls.js";
 import { onBoth } from "../../support/finder/subject.js";
+import { until } from "../../support/until.js";
 import { actAndWatch, arrivals, type Players, type Sighting } from "./arrivals.js";
 import { EVERYTHING, type Filter } from "./plan.js";
 import { producerData, send, sendView, TO_MAIN } from "./remoting-sends.js";
@@ -65,6 +66,18 @@ function members(side: Side, client: number, hasChanged: boolean): (answer?: Raw
   };
 }
 
+/** A broker of Quire may learn of an arrival together with the departure. Its clients then need no notice. */
+async function untilSeenByAll(side: Side, client: number): Promise<void> {
+  const fields = { consumerGroup: await side.group() };
+  for (const member of side.members) {
+    const list = () => side.ask(member, RequestCode.GET_CONSUMER_LIST_BY_GROUP, fields);
+    await until(
+      async () => (await list()).body.includes(side.clientIdOf(client)),
+      "each member sees the one that leaves",
+    );
+  }
+}
+
 const queueFields = async (side: Side, { topic, queueId }: Queue) => ({ topic: await side.topic(topic), queueId });
 
 /** What the rows need to know about the sequence. */
@@ -108,7 +121,7 @@ async function pullToEnd(side: Side, step: Step<"pull">) {
     if (offset >= first.facts.end) break;
     last = await pull(side, { ...again, offset, count: 32 });
   }
-  const listed = toEnd.map(({ properties: { n, amount } }) => ({ properties: { n, amount } }));
+  const listed = toEnd.map(({ properties: { n, amount, city } }) => ({ properties: { n, amount, city } }));
   return { ...first, committed, toEnd: listed };
 }
 
@@ -138,6 +151,7 @@ export const REMOTING_CONSUMERS: Players<ConsumerKind> = {
 
   leave: (game, { client, closes }) =>
     actAndWatch(game, async (side) => {
+      if (side.members.has(client)) await untilSeenByAll(side, client);
       const look = members(side, client, side.members.delete(client));
       if (closes) {
         side.client(client).close();

@@ -42,7 +42,8 @@ export const REMOTING_ROWS = {
     area: "Remoting errors",
     inQuire:
       "An invalid name, a missing field or a missing queue gets code 29, and a malformed delay gets 13. RocketMQ " +
-      "reports a system error or a missing topic, or treats the queue as empty and locks it. A refusal has no fields.",
+      "reports a system error or a missing topic, or treats the queue as empty and locks it. A refusal has no " +
+      "fields. Of two mistakes, either may be named.",
     reason: "The remark names the mistake, and producers do not retry.",
     covers: (found) => {
       const { step, original, quire } = found;
@@ -51,6 +52,8 @@ export const REMOTING_ROWS = {
       if (step.kind === "lock") return locksMissingQueue(found);
       if (!isCode(found)) return quire === undefined && isOfRefusal(found);
       if (step.kind === "send" && step.delay?.when === "garbage") return original !== 0 && quire === 13;
+      if (step.kind === "send" && step.delay?.when === "beyond" && are(found, 29, 13))
+        return step.delay.property !== "DELAY" && step.queueId > 0;
       // Oversized properties are reported before a bad name or queue.
       if (step.kind === "send" && step.message.padding === 32_768) return are(found, 29, 13) || are(found, 17, 13);
       return quire === 29 && (step.kind === "bare" || hasBadName(found));
@@ -87,6 +90,18 @@ export const REMOTING_ROWS = {
       "A pull may return fewer messages than exist, or up to 256 instead of 32. Its next offset may pass filtered ones.",
     reason: "Records are read in batches, often from another broker. The next pull continues without a gap.",
     covers: (found) => ["messages", "fields.nextBeginOffset"].includes(found.field) && areDividedDifferently(found),
+  },
+  pullEnd: {
+    area: "Pulls",
+    inQuire:
+      "The `maxOffset` of a pull may be that of an earlier read. A pull that does not wait checks it on reaching it.",
+    reason: "A pull that is answered from memory need not ask the queue's leader.",
+    covers: ({ step, field, original, quire, answers }) =>
+      step.kind === "pull" &&
+      field === "fields.maxOffset" &&
+      Number(at(answers.quire, "fields.nextBeginOffset")) < Number(quire) &&
+      Number(quire) < Number(original) &&
+      isDeepStrictEqual(at(answers.original, "toEnd"), at(answers.quire, "toEnd")),
   },
   pullFilter: {
     area: "Pulls",
