@@ -122,7 +122,8 @@ export const MESSAGE_ROWS = {
     area: "Transactions",
     inQuire:
       "A transaction id is not the message id. A committed message lacks `__transactionId__`, the number of checks " +
-      "and the position of its half message. A check names the real topic, and does not reset the message's flags.",
+      "and the position of its half message. A check names the real topic, and does not reset the message's flags " +
+      "or its retry count.",
     reason: "The id leads any broker to the half message, and a message has only the properties of its sender.",
     covers: (found) =>
       (/transactionId(__)?$/.test(found.field) && /^\d-[0-9a-f]{32}/.test(String(found.quire))) ||
@@ -131,7 +132,7 @@ export const MESSAGE_ROWS = {
       (endsWith(found, "preparedPosition") && found.quire === 0) ||
       (found.field === "check.messages.sysFlag" && are(found, 0, 4)) ||
       (found.field === "check.fields.topic" && found.original === "RMQ_SYS_TRANS_HALF_TOPIC") ||
-      (endsWith(found, "messages.flag") &&
+      ((endsWith(found, "messages.flag") || endsWith(found, "messages.reconsumeTimes")) &&
         found.original === 0 &&
         at(found.parents.original, "properties.TRANSACTION_CHECK_TIMES") !== undefined),
   },
