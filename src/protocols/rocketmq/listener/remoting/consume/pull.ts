@@ -153,7 +153,13 @@ async function open(pull: Pull, filter: RecordMatcher): Promise<QueueCursor | An
 async function awaitCheckingEnd(pull: Pull, cursor: QueueCursor): Promise<Buffer[]> {
   const messages = cursor.position < cursor.latest ? await awaitMessages(pull, cursor) : [];
   if (cursor.position < cursor.latest) return messages;
-  const latest = await offsetAt(pull.edge.routing, pull.request, { kind: "latest" }, pull.call);
+  const latest = await offsetAt(pull.edge.routing, pull.request, { kind: "latest" }, pull.call).catch(
+    (thrown: unknown) => {
+      // Only an empty answer without a wait depends on the end.
+      if (thrown instanceof QuireError && (messages.length > 0 || pull.request.waitMs > 0)) return cursor.latest;
+      throw thrown;
+    },
+  );
   cursor.latest = Math.max(cursor.latest, latest);
   return messages.length > 0 ? messages : await awaitMessages(pull, cursor);
 }
