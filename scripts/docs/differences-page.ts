@@ -13,6 +13,8 @@ const LISTS: readonly DifferenceList[] = await Promise.all(
     .map(async (file) => (await import(file.href)).DIFFERENCES),
 );
 
+const linkTo = ({ title }: DifferenceList): string => `[${title}](#${title.toLowerCase().replaceAll(" ", "-")})`;
+
 export function differencesPage(): Page {
   const sections = LISTS.flatMap(({ title, introduction, rows }) => [
     `## ${title}`,
@@ -26,6 +28,8 @@ export function differencesPage(): Page {
     "A [generator](test/support/finder/README.md) sends the same random operations to Quire and to the broker that it " +
       "replaces, and compares the answers. It fails on any difference that is not on this page. The wording of errors " +
       "and the form of generated ids are not compared.",
+    `It is a complete list for looking things up: ${LISTS.map(linkTo).join(", ")}. Before a move, read the guides in ` +
+      "[the manual](docs/README.md), which name the few differences that matter to most applications.",
     ...sections,
   ]);
 }

@@ -32,7 +32,8 @@ export const GROUP_DIFFERENCES: readonly Difference<Step>[] = [
   {
     area: "Groups",
     inQuire:
-      "In the new protocol, a member that waits for partitions is asked for a heartbeat every 500 ms. A new epoch comes with the member's assignment, even if that is unchanged.",
+      "In the new protocol, a member that waits for partitions is asked for a heartbeat every 500 ms. A new epoch " +
+      "comes with the member's assignment, even if that is unchanged.",
     reason: "A rebalance then ends sooner.",
     covers: anyOf(
       field("ConsumerGroupHeartbeat", "heartbeatIntervalMs", 5_000, 500),

@@ -74,7 +74,7 @@ export const RECORD_DIFFERENCES: readonly Difference<Step>[] = [
     area: "Compression",
     inQuire:
       "`compression.type` applies to the batches of Kafka producers, unless it would take one beyond " +
-      "`max.message.bytes`. Compacted records and those of other protocols arrive uncompressed.",
+      "`max.message.bytes`. Compacted and restored records, and those of other protocols, arrive uncompressed.",
     reason: "They are stored in Quire's own format.",
     covers: inStep(/"endOffset"/, field("Fetch", "batch.compression", isPositive, 0)),
   },
@@ -100,8 +100,11 @@ export const RECORD_DIFFERENCES: readonly Difference<Step>[] = [
   {
     area: "Offsets",
     inQuire:
-      "The search for the largest timestamp skips deleted records, and the searches for tiers work in all versions. OffsetForLeaderEpoch always names the end of the partition.",
-    reason: "A consumer could not read the former. It only ever gets committed records, so it never has to go back.",
+      "The search for the largest timestamp skips deleted records, and the searches for tiers work in all versions." +
+      " OffsetForLeaderEpoch always names the end of the partition.",
+    reason:
+      "A consumer cannot read deleted records. It gets only committed ones, so no change of the leader makes it go " +
+      "back.",
     covers: anyOf(
       (mismatch) =>
         inStep(/"timestamp":-3/, field("ListOffsets", "offset|timestamp|leaderEpoch"))(mismatch) &&
@@ -167,7 +170,8 @@ export const RECORD_DIFFERENCES: readonly Difference<Step>[] = [
   {
     area: "Errors",
     inQuire:
-      "A write outside of a transaction, or with an epoch that was never issued, gets INVALID_TXN_STATE in all versions.",
+      "A write outside of a transaction, or with an epoch that was never issued, gets INVALID_TXN_STATE in all " +
+      "versions.",
     reason: "Only a faulty client sends it.",
     covers: codes(
       TRANSACTION_APIS,

@@ -34,7 +34,8 @@ export const TOPIC_DIFFERENCES: readonly Difference<Step>[] = [
   {
     area: "Configurations",
     inQuire:
-      "A value reads back exactly as it was set. The default of `min.insync.replicas` is a majority of the topic's replicas.",
+      "A value reads back exactly as it was set. The default of `min.insync.replicas` is a majority of the topic's " +
+      "replicas.",
     reason: "Tools that compare a topic with its definition then see no drift.",
     covers: anyOf(
       field(SHOWING, "min\\.cleanable\\.dirty\\.ratio\\..*value", (text: string) => text.endsWith(".0")),
@@ -48,7 +49,8 @@ export const TOPIC_DIFFERENCES: readonly Difference<Step>[] = [
   {
     area: "Configurations",
     inQuire:
-      "AlterConfigs resets a configuration whose value is null. IncrementalAlterConfigs refuses it with INVALID_CONFIG.",
+      "AlterConfigs resets a configuration whose value is null. IncrementalAlterConfigs refuses it with " +
+      "INVALID_CONFIG.",
     reason: "An omitted configuration is reset too. Kafka answers INVALID_REQUEST to both.",
     covers: inStep(/"value":null/, codes("\\w*AlterConfigs", ["INVALID_REQUEST"], ["NONE", "INVALID_CONFIG"])),
     diverges: true,
@@ -66,14 +68,17 @@ export const TOPIC_DIFFERENCES: readonly Difference<Step>[] = [
   {
     area: "Configurations",
     inQuire:
-      "A configuration without an effect is checked only for its type, and a number outside Quire's range is clamped. Both are logged.",
+      "A configuration without an effect is checked only for its type, and a number outside Quire's range is " +
+      "clamped. Both are logged.",
     reason: "A definition that Kafka accepts must not keep its application from starting.",
     covers: codes(SETTING, ["INVALID_CONFIG"], ["NONE"]),
     diverges: true,
   },
   {
     area: "Configurations",
-    inQuire: "Unclean leader elections, limits on timestamps and an empty `cleanup.policy` are refused.",
+    inQuire:
+      "Unclean leader elections, limits on timestamps and an empty `cleanup.policy` are refused. Kafka's default of" +
+      " `message.timestamp.after.max.ms` is accepted, but reads back as no limit.",
     reason: "Quire has none of them, and must not seem to. `retention.ms=-1` keeps all records.",
     covers: inStep(
       /unclean\.leader|timestamp\.after|cleanup\.policy","value":("",|""\}|"[^"]*","configOperation":3)/,
@@ -106,7 +111,9 @@ export const TOPIC_DIFFERENCES: readonly Difference<Step>[] = [
   },
   {
     area: "ACLs",
-    inQuire: "An [ACL](docs/reference/kafka.md#acls) whose operation has no meaning for its resource is refused.",
+    inQuire:
+      "An [ACL](docs/reference/kafka.md#acls) that puts IDEMPOTENT_WRITE, CLUSTER_ACTION, TWO_PHASE_COMMIT or an " +
+      "operation on configurations on the wrong kind of resource is refused.",
     reason: "It could never take effect.",
     covers: codes("CreateAcls", ["NONE"], ["INVALID_REQUEST"]),
     diverges: true,
@@ -138,7 +145,7 @@ export const TOPIC_DIFFERENCES: readonly Difference<Step>[] = [
   },
   {
     area: "Errors",
-    inQuire: "An invalid ACL gets INVALID_REQUEST, and the valid ones beside it are created.",
+    inQuire: "An invalid ACL gets INVALID_REQUEST. The valid ones beside it are created, unless it is a denial.",
     reason: "Kafka fails the request with UNKNOWN_SERVER_ERROR.",
     covers: codes("CreateAcls", ["UNKNOWN_SERVER_ERROR"], ["NONE", "INVALID_REQUEST"]),
     diverges: true,

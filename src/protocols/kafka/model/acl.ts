@@ -155,5 +155,7 @@ function operationOf(code: number, resource: CoreResource): Operation {
   const operation = (Object.keys(OPERATIONS) as Operation[]).find((each) => OPERATIONS[each] === code);
   return operation !== undefined && KAFKA_OPERATIONS[operation]?.includes(resource) !== false
     ? operation
-    : invalid(`the operation ${code} has no meaning for this kind of resource; leave it out`);
+    : invalid(
+        `the operation ${operation?.toUpperCase().replaceAll("-", "_") ?? code} has no meaning for this kind of resource; leave it out`,
+      );
 }

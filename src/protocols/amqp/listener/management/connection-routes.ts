@@ -69,15 +69,12 @@ export const connectionsPage = (
     call,
   );
 
-async function amqpConnections(
-  request: ApiRequest,
-  selection: ConnectionSelection = {},
-): Promise<ConnectionDescription[]> {
+async function amqpConnections(request: ApiRequest): Promise<ConnectionDescription[]> {
   await request.call.require([DESCRIBE_CLUSTER]);
   const all: ConnectionDescription[] = [];
   for (;;) {
     const last = all.at(-1);
-    const { connections, hasMore } = await connectionsPage(request, selection, last && placeOf("age", last), PAGE);
+    const { connections, hasMore } = await connectionsPage(request, {}, last && placeOf("age", last), PAGE);
     all.push(...connections);
     if (!hasMore || connections.length === 0) return all;
   }
@@ -86,9 +83,19 @@ async function amqpConnections(
 export async function existingConnection(request: ApiRequest): Promise<ConnectionDescription> {
   const { name: id } = request.at;
   await request.call.require([DESCRIBE_CLUSTER]);
-  const [connection] = isConnectionId(id) ? await amqpConnections(request, { id }) : [];
-  if (connection === undefined) throw connectionNotFound(id);
-  return connection;
+  if (!isConnectionId(id)) throw connectionNotFound(id);
+  const {
+    connections: [connection],
+    unreportedBrokers: [silent],
+  } = await connectionsPage(request, { id }, undefined, 1);
+  if (connection !== undefined) return connection;
+  // A script that evicts a client would take a 404 for success.
+  if (silent !== undefined)
+    throw new QuireError(
+      "BROKER_UNREACHABLE",
+      `broker ${silent} has connection ${id}, and is down or cut off; try again`,
+    );
+  throw connectionNotFound(id);
 }
 
 /**

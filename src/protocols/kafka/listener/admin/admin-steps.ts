@@ -16,7 +16,8 @@ export const ITEMS_MAX = 10_000;
 const ITEMS_AT_A_TIME = 16;
 
 /**
- * Kafka has no error for a whole request of these kinds, so this one closes the connection.
+ * Kafka has no error for a whole request of these kinds. Unless the caller reports it for each item, it closes the
+ * connection.
  *
  * @throws QuireError INVALID_FIELD
  */

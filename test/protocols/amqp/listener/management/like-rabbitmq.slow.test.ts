@@ -108,3 +108,11 @@ test("whatever is accepted without an effect leaves a warning", async () => {
     ],
   );
 });
+
+test("a connection of a broker that does not answer is not reported as closed", async () => {
+  const vhost = await newVhost();
+  await cluster().raw(3, { vhost });
+  const [{ name }] = await json(`GET vhosts/${vhost}/connections`);
+  await cluster().brokers.broker(3).stop();
+  for (const method of ["GET", "DELETE"]) assert.equal((await api(`${method} connections/${name}`)).status, 503);
+});

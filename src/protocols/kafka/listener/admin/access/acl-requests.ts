@@ -50,8 +50,8 @@ export async function createAcls(
   { creations }: CreateAclsRequest,
   call: KafkaCall,
 ): Promise<CreateAclsResponse> {
-  checkCount(creations.length, "ACLs", accessLimits.rulesPerRequest);
   try {
+    checkCount(creations.length, "ACLs", accessLimits.rulesPerRequest);
     await need(call, "alter", "cluster");
     const access = await newestAccess(edge.routing);
     const acls = creations.map(({ resourcePatternType, ...acl }) => ({ ...acl, patternType: resourcePatternType }));
@@ -80,8 +80,8 @@ export async function deleteAcls(
   { filters }: DeleteAclsRequest,
   call: KafkaCall,
 ): Promise<DeleteAclsResponse> {
-  checkCount(filters.length, "filters", accessLimits.rulesPerRequest);
   try {
+    checkCount(filters.length, "filters", accessLimits.rulesPerRequest);
     await need(call, "alter", "cluster");
     // A large deletion takes several changes. Rules that deny go last, so that no step allows more than the start or
     // the end.

@@ -65,6 +65,9 @@ const row = (name: string, type: TopicConfig["type"], brokerName: string, meanin
   ...meaning,
 });
 
+const nearestInForce = (value: number | string): string =>
+  `${value} is in force; set that value, which is the nearest that Quire has`;
+
 /** A number that Quire moves into its own range. */
 const clamped = (name: string, type: "int" | "long", brokerName: string, meaning: Meaning): TopicConfig =>
   row(name, type, brokerName, {
@@ -73,7 +76,7 @@ const clamped = (name: string, type: "int" | "long", brokerName: string, meaning
       const inForce = meaning.show(state);
       if (Math.max(-1, Number(given.text)) === Number(inForce)) return meaning.whyUnserved?.(given, state, isExact);
       const isUnlimited = inForce === "-1" && given.text === LONG_MAX;
-      return isUnlimited ? undefined : `${inForce} is in force; set that value, which is the nearest that Quire has`;
+      return isUnlimited ? undefined : nearestInForce(inForce);
     },
   });
 
@@ -171,6 +174,8 @@ const MAPPED: readonly TopicConfig[] = [
     show: () => LONG_MAX,
     set: lowerSegmentAge,
     holds: (given, state) => lowerSegmentAge(given, state).settings === undefined,
+    whyUnserved: ({ text }, { settings: { segmentAgeMs } }) =>
+      Number(text) < segmentAgeMs ? nearestInForce(segmentAgeMs) : undefined,
   }),
   clamped("min.compaction.lag.ms", "long", "log.cleaner.min.compaction.lag.ms", {
     doc: "Quire's compactionLagMs.",
@@ -221,6 +226,10 @@ const MAPPED: readonly TopicConfig[] = [
         intervalMs === 0 ? { flush: "batch" } : { flushIntervalMs: nearest(intervalMs, topicBounds.flushIntervalMs) },
       );
     },
+    whyUnserved: ({ text }, { settings: { flush, flushIntervalMs } }) =>
+      flush === "interval" && text !== LONG_MAX && Number(text) !== flushIntervalMs
+        ? nearestInForce(flushIntervalMs)
+        : undefined,
   }),
 ];
 
@@ -229,6 +238,8 @@ const localLimit = (name: string, key: "localRetentionMs" | "localRetentionBytes
   row(name, "long", `log.${name}`, {
     doc: `Quire's ${key}.`,
     show: ({ settings }) => String(settings[key] || -2),
+    whyUnserved: ({ text }, { settings }) =>
+      Number(text) >= 0 && settings.tiered === undefined ? `the topic is not tiered; set ${ENABLE}` : undefined,
     set(given, { settings }) {
       const limit = limitOrZero(Math.max(-1, wholeNumber(given, -2)), topicBounds[key]);
       // In Kafka, a limit does not turn tiering on.

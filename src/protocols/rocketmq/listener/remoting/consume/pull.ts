@@ -1,6 +1,6 @@
 /** Answers the pulls of push consumers, lite pull consumers and pull consumers. */
 import { countdown } from "../../../../../base/call-context.js";
-import type { QuireError } from "../../../../../base/errors.js";
+import { QuireError } from "../../../../../base/errors.js";
 import type { RecordMatcher } from "../../../../../base/filters/compile-filter.js";
 import { metricsOf } from "../../../../../base/metrics/metrics-of.js";
 import { awaitView } from "../../../../../server/routing/await-view.js";

@@ -5,6 +5,7 @@ import { kafkaCompressionOf } from "../../../../../src/base/records/kafka-batch.
 import { ZERO_UUID } from "../../../../../src/protocols/kafka/protocol/empty-values.js";
 import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
 import { AlterConfigsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/alter-configs.js";
+import { CreateAclsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/create-acls.js";
 import { CreateTopicsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/create-topics.js";
 import { DeleteTopicsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/delete-topics.js";
 import { FetchClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
@@ -133,4 +134,11 @@ test("a deletion returns the topic's id, and is refused if it names the topic by
     [ErrorCode.INVALID_REQUEST],
   );
   assert.deepEqual(await remove(byName), [{ name: "t", topicId, errorCode: 0, errorMessage: null }]);
+});
+
+test("too many ACLs in one request get an error, not a closed connection", async () => {
+  await using kafka = await start();
+  const { results } = await kafka.connection.send(CreateAclsClient, 3, { creations: Array(1_001).fill({}) });
+  assert.deepEqual([results.length, results[0]?.errorCode], [1_001, ErrorCode.INVALID_REQUEST]);
+  assert.match(results[0]?.errorMessage ?? "", /the limit is 1000: split it/);
 });
