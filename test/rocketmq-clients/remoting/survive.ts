@@ -1,6 +1,7 @@
 /** Sends and consumes each kind of message while the brokers are killed, and then checks the ledgers. */
 import type { ClientStage } from "../../support/outside-clients/client-stage.js";
 import { WAIT_MS_MAX } from "../../support/until.js";
+import { ClientError } from "../driver-process.js";
 import { audit, repeat, untilProgress } from "../survive.js";
 import type { RemotingDriver } from "./driver.js";
 import { QUEUES, REMOTING_LEDGERS, type RemotingLedger } from "./ledgers.js";
@@ -8,6 +9,17 @@ import { QUEUES, REMOTING_LEDGERS, type RemotingLedger } from "./ledgers.js";
 const SEND_PAUSE_MS = 250;
 
 const secondsOf = ({ longestMs }: RemotingLedger["sends"]): string => (longestMs / 1_000).toFixed(1);
+
+/** Java's client 5.3 asks one name server, chosen at random, and fails to start if that one is down. */
+async function hasStarted(ledger: RemotingLedger | undefined): Promise<boolean> {
+  try {
+    await ledger?.addConsumer?.();
+    return true;
+  } catch (error) {
+    if (error instanceof ClientError && error.message.includes("connect to null failed")) return false;
+    throw error;
+  }
+}
 
 export async function surviveRemoting(stage: ClientStage, driver: RemotingDriver, address: string): Promise<void> {
   const ledgers = new Map<string, RemotingLedger>();
@@ -23,7 +35,7 @@ export async function surviveRemoting(stage: ClientStage, driver: RemotingDriver
   try {
     await stage.killInTurn(new Set(ledgers.keys()), async (killed) => {
       // The new member asks for queues whose locks were granted before the failovers.
-      if (killed === 2) await ledgers.get("Orderly")?.addConsumer?.();
+      if (killed === 2) await stage.until("a further consumer starts", () => hasStarted(ledgers.get("Orderly")));
       await progress();
     });
   } finally {
