@@ -45,6 +45,8 @@ export interface Connected {
   readonly scans: readonly Scan[];
   /** The ids that wait for PUBREL. Their messages are in their topics. */
   readonly receivedIds: readonly number[];
+  /** The earliest cluster time by the coordinator's clock. Absent before release 0.5.0. */
+  readonly timeMs?: number;
 }
 
 /** Other requests are answered with null. */

@@ -122,3 +122,20 @@ test("a connection replaces its retained message although the time of its broker
     await device.subscribe("frail/state");
     assert.deepEqual(await mqtt.payloads(device), ["new"]);
   }));
+
+test("a retained message with QoS 1 replaces one with QoS 2, although the time of its broker is behind", (t) =>
+  MqttScenario.run(async (mqtt) => {
+    const [, host] = await mapFrail(mqtt);
+    const { time } = mqtt.scenario.brokers[host - 1]?.routing ?? assert.fail();
+    const now = time.now.bind(time);
+    const behind = () => ({ ...now(), earliestMs: now().earliestMs - 4_000, latestMs: now().latestMs - 4_000 });
+    t.mock.method(time, "now", behind);
+    // The coordinators of these clients are on different brokers.
+    for (const clientId of ["a", "b", "c", "d", "e", "f"]) {
+      const device = await mqtt.raw(host, persistent(clientId));
+      await device.publish(`frail/${clientId}`, "old", { retain: true, qos: 2 });
+      await device.publish(`frail/${clientId}`, "new", { retain: true, qos: 1 });
+      await device.subscribe(`frail/${clientId}`);
+      assert.deepEqual(await mqtt.payloads(device), ["new"]);
+    }
+  }));

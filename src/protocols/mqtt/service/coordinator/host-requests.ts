@@ -139,7 +139,7 @@ export class HostRequests implements LineEvents {
       return null;
     const session = sessions.byConnection.get(step);
     if (session === undefined) return errorOf("no seat", step);
-    if (step.kind === "connect") return connected(session);
+    if (step.kind === "connect") return { ...connected(session), timeMs: this.#parts.routing.time.now().earliestMs };
     if (step.kind === "page") return session.scans?.get(step.filter) ?? null;
     if (step.kind === "receive")
       return messagesOf(step).every(({ packetId }) => session.received?.has(packetId))

@@ -36,6 +36,7 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
   readonly queuedMax: number;
   readonly line: CoordinatorLine;
   readonly connectionId: number;
+  readonly coordinatorOffsetMs: number | undefined;
   readonly serial: number;
   readonly epoch: number;
   readonly repeatsThrough: number;
@@ -78,6 +79,9 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
     this.#expiryMs = request.expiryMs;
     this.#sinceMs = Math.round(this.host.routing.time.now().latestMs);
     this.isStored = this.#expiryMs > 0 || this.isPresent;
+    const { time, clock } = this.host.routing;
+    const { timeMs = 0 } = connected;
+    this.coordinatorOffsetMs = timeMs > time.now().latestMs ? timeMs - clock.monotonicMs() : undefined;
     for (const packetId of connected.receivedIds) this.#publishing().received(packetId);
     this.given(connected.flights);
   }

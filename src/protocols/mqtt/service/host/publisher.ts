@@ -173,12 +173,17 @@ export class Publisher implements WaitlistWriter {
 
   /**
    * Returns the cluster time, which never goes back between retained messages. The indexer would take the newer one for
-   * a late copy from a broker that was cut off.
+   * a late copy from a broker that was cut off. For the same reason, it is not behind the coordinator, which dates the
+   * messages with QoS 2.
    */
   #timestampOf({ retain }: Message): number {
-    const nowMs = this.#session.host.routing.time.now().latestMs;
-    if (retain) this.#retainedMs = Math.max(this.#retainedMs, nowMs);
-    return retain ? this.#retainedMs : nowMs;
+    const { host, coordinatorOffsetMs } = this.#session;
+    const nowMs = host.routing.time.now().latestMs;
+    if (!retain) return nowMs;
+    const coordinatorMs =
+      coordinatorOffsetMs === undefined ? 0 : coordinatorOffsetMs + host.routing.clock.monotonicMs();
+    this.#retainedMs = Math.max(this.#retainedMs, nowMs, Math.floor(coordinatorMs));
+    return this.#retainedMs;
   }
 
   /**

@@ -47,6 +47,8 @@ export interface SessionParts {
   readonly queuedMax: number;
   readonly line: CoordinatorLine;
   readonly connectionId: number;
+  /** The coordinator's time minus this broker's monotonic time, if this broker's time was behind at CONNECT. */
+  readonly coordinatorOffsetMs: number | undefined;
   /** The epoch in which the session began, and that of the connection. */
   readonly serial: number;
   readonly epoch: number;
