@@ -11,6 +11,7 @@ const UNNOTICED: Readonly<Record<string, string>> = {
   "cache.bytesMax": "only the speed of reads differs",
   compatibility: "it selects the other defaults",
   "amqp.keysInOnePartition": "it is off",
+  "amqp.rabbitmqMetrics": "it is off",
   "balance.rebuildAfterMs": "it is off",
   "clients.failFast": "it is off",
   "disk.hungAfterMs": "a hung disk served nobody before",
