@@ -84,8 +84,9 @@ function examplesCompile(): boolean {
 async function runFiles(release: Release, tests: readonly string[], counts: Counts): Promise<void> {
   const files = tests.map((test) => resolve(`dist/test/${test}.test.js`));
   const leftOut = LEFT_OUT[release];
-  // Node runs a test if the pattern matches its name or that of an ancestor.
-  const others = new RegExp(`^(?!${["<root>", ...leftOut].map((name) => name.replace(/[^\w ]/g, "\\$&")).join("|")})`);
+  // Node runs a test if the pattern matches its name or that of an ancestor. Node 24 also tries an empty name.
+  const starts = ["<root>", ...leftOut].map((name) => name.replace(/[^\w ]/g, "\\$&"));
+  const others = new RegExp(`^(?!$|${starts.join("|")})`);
   for await (const { type, data } of run({ files, concurrency: 3, timeout: FILE_MS_MAX, testNamePatterns: others })) {
     if (type === "test:stderr") process.stderr.write(data.message);
     if (type === "test:pass") counts[judgePass(data.name, data.skip, leftOut)] += 1;
