@@ -25,9 +25,9 @@ export function differencesPage(): Page {
     ),
   ]);
   return page({ path: "docs/reference/differences.md", title: "Differences from the originals" }, [
-    "A [generator](test/support/finder/README.md) sends the same random operations to Quire and to the broker that it " +
-      "replaces, and compares the answers. It fails on any difference that is not on this page. The wording of errors " +
-      "and the form of generated ids are not compared.",
+    "A generator (`test/support/finder` in the repository) sends the same random operations to Quire and to the " +
+      "broker that it replaces, and compares the answers. It fails on any difference that is not on this page. " +
+      "The wording of errors and the form of generated ids are not compared.",
     `It is a complete list for looking things up: ${LISTS.map(linkTo).join(", ")}. Before a move, read the guides in ` +
       "[the manual](docs/README.md), which name the few differences that matter to most applications.",
     ...sections,

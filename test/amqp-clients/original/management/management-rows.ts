@@ -207,7 +207,7 @@ export const MANAGEMENT_ROWS: readonly Row[] = [
     inQuire:
       "Fields about Erlang, memory, storage, certificates and sockets are left out, as are `null` values, password " +
       "hashes, a queue's `consumer_details` and members, and `user_who_performed_action`. " +
-      "[left-out.ts](test/amqp-clients/original/management/left-out.ts) lists them. " +
+      "The repository lists them in `test/amqp-clients/original/management/left-out.ts`. " +
       "An empty object is `{}`, not `[]`, a void header is `null`, and a limit of -1 is not listed. " +
       "A space in a `properties_key` is `%20`, not `+`. " +
       "A decimal header has its value, where RabbitMQ shows the scale before the digits.",
