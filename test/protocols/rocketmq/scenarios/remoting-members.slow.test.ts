@@ -30,7 +30,7 @@ test("every broker lists the same members and announces their changes, and an un
     assert.match(String(await a.members()), /has no consumers/);
   }));
 
-test("a consumer that has seen a member hears of its departure, however soon that follows", () =>
+test("a consumer is notified when another consumer leaves its group right after joining", () =>
   runGroupScenario(async ({ scenario, consumer, controller }) => {
     const [a, b] = [await consumer("a", controller).join(), consumer("b", controller)];
     await scenario.sleep(SECOND_MS);
