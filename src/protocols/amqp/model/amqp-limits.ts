@@ -177,8 +177,6 @@ export const amqpLimits = {
   listedConsumers: 10_000,
   /** The same for channels, and for the details of connections. */
   listedChannels: 10_000,
-  /** The different settings without an effect of which a broker warns. */
-  ignoredSettings: 100,
   /** The arguments that a consumer keeps. Of a larger table, it keeps only those that have an effect. */
   consumerArgumentsBytes: 256,
   /** The records that a consumer of a stream reads at a time, and holds until it has room for them. */

@@ -1,7 +1,7 @@
 /** Warns of what RabbitMQ's clients can ask for, and Quire accepts without an effect because a release has. */
 import type { Logger } from "../../../base/ports.js";
 import { shown } from "../../../base/shown.js";
-import { amqpLimits } from "../model/amqp-limits.js";
+import { warnOnce } from "../../../base/warn-once.js";
 import { type FieldTable, fieldOf, stringOf } from "../model/field-table.js";
 import { POLICY_KEYS } from "../model/policy-definition.js";
 import type { AmqpName, PolicySpec } from "../model/topology.js";
@@ -29,10 +29,9 @@ const ARGUMENTS: ReadonlyMap<string, IgnoredArgument> = new Map<string, IgnoredA
   ["x-stream-filter-size-bytes", FILTER],
 ]);
 
-/** Logs one line for each name, up to `amqpLimits.ignoredSettings` lines in the life of a broker. */
+/** Logs one line for each name. */
 export class IgnoredSettings {
   readonly #logger: Logger;
-  readonly #warned = new Set<string>();
 
   constructor(logger: Logger) {
     this.#logger = logger;
@@ -62,8 +61,6 @@ export class IgnoredSettings {
 
   /** @param place names the first object that has the setting */
   warn(ignored: string, remedy: string, place: Readonly<Record<string, string>>): void {
-    if (this.#warned.has(ignored) || this.#warned.size >= amqpLimits.ignoredSettings) return;
-    this.#warned.add(ignored);
-    this.#logger.warn({ ignored, remedy, ...place }, "accepted an AMQP setting that has no effect");
+    warnOnce(this.#logger, ignored, { ignored, remedy, ...place }, "accepted an AMQP setting that has no effect");
   }
 }

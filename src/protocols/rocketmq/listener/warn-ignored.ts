@@ -1,5 +1,6 @@
 /** Parts of requests that have no effect. Earlier releases accepted them, so they are not refused. */
 import type { Logger } from "../../../base/ports.js";
+import { warnOnce } from "../../../base/warn-once.js";
 
 const REMEDIES = {
   "__SHARDINGKEY in a transactional message": "such messages are not ordered; put the key into another property",
@@ -10,12 +11,7 @@ const REMEDIES = {
     "the group keeps its offset; to move it back, stop its consumers and use quire group reset",
 } as const;
 
-const warned = new WeakMap<object, Set<string>>();
-
 /** Logs one line for each part while the listener runs, with the first topic that it concerns. */
 export function warnIgnored(edge: { readonly logger: Logger }, part: keyof typeof REMEDIES, topic: string): void {
-  const parts = warned.get(edge) ?? new Set();
-  if (parts.has(part)) return;
-  warned.set(edge, parts.add(part));
-  edge.logger.warn({ part, topic, remedy: REMEDIES[part] }, "ignored a part of a RocketMQ request");
+  warnOnce(edge.logger, part, { part, topic, remedy: REMEDIES[part] }, "ignored a part of a RocketMQ request");
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentLogger } from "../../../../src/base/ports.js";
-import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
+import { WARNED_KEYS_MAX } from "../../../../src/base/warn-once.js";
 import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
 import { IgnoredSettings } from "../../../../src/protocols/amqp/service/ignored-settings.js";
 
@@ -21,8 +21,8 @@ test("an argument without an effect is logged once, and one that describes what 
 
 test("invented policy keys fill only a limited number of lines", () => {
   const { names, ignored } = watched();
-  const keys = Array.from({ length: 2 * amqpLimits.ignoredSettings }, (_, at) => [`key-${at}`, 1]);
+  const keys = Array.from({ length: 2 * WARNED_KEYS_MAX }, (_, at) => [`key-${at}`, 1]);
   const definition = Object.fromEntries(keys);
   ignored.checkPolicy({ vhost: "/", name: "p", pattern: "", applyTo: "all", priority: 0, definition });
-  assert.equal(names.length, amqpLimits.ignoredSettings);
+  assert.equal(names.length, WARNED_KEYS_MAX);
 });

@@ -1,11 +1,10 @@
 import { shown } from "../../../../base/shown.js";
+import { warnOnce } from "../../../../base/warn-once.js";
 import { UNWANTED_CHARACTER } from "../../model/deliverable.js";
 import { isShared, overlap, withoutShare } from "../../model/names.js";
 import { BRIDGE_STATES } from "../message-checks.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import { matchesSys } from "./sys-subscriptions.js";
-
-const LOG_PERIOD_MS = 3_600_000;
 
 /** Mosquitto's plugins take their commands below this prefix. */
 export const CONTROL_PREFIX = "$CONTROL/";
@@ -22,11 +21,10 @@ type Kind = keyof typeof REMEDIES;
 
 /**
  * Warns of requests that succeed but cannot have the effect that their client expects. Releases have accepted them, so
- * they are not refused. Each kind is logged at most once an hour.
+ * they are not refused. Each kind is logged once.
  */
 export class UnservedRequests {
   readonly #routing: MqttRouting;
-  readonly #loggedMs = new Map<Kind, number>();
 
   constructor(routing: MqttRouting) {
     this.#routing = routing;
@@ -52,10 +50,7 @@ export class UnservedRequests {
   }
 
   #warn(kind: Kind, clientId: string, why: string): void {
-    const { clock, mqttBroker } = this.#routing;
-    const nowMs = clock.monotonicMs();
-    if (nowMs - (this.#loggedMs.get(kind) ?? -LOG_PERIOD_MS) < LOG_PERIOD_MS) return;
-    this.#loggedMs.set(kind, nowMs);
-    mqttBroker.logger.warn({ clientId, why, remedy: REMEDIES[kind] }, "an MQTT request is accepted but not served");
+    const { logger } = this.#routing.mqttBroker;
+    warnOnce(logger, kind, { clientId, why, remedy: REMEDIES[kind] }, "an MQTT request is accepted but not served");
   }
 }
