@@ -1,3 +1,4 @@
+import { groupBy } from "../base/algorithms/group-by.js";
 import type { Logger, Metrics } from "../base/ports.js";
 import { balancersOf, portsOf } from "../server/config/ports-of.js";
 import type { Config } from "../server/config/settings.js";
@@ -48,14 +49,25 @@ interface BrokerTransportOptions {
 
 /** @throws QuireError INVALID_SETTING if the files of TLS cannot be used */
 export async function openBrokerTransport(options: BrokerTransportOptions): Promise<BrokerTransport> {
-  const transport = await openSharedTransport(options);
-  const { config, ports, logger } = options;
+  const shared = await openSharedTransport(options);
+  const { config, ports, logger, metrics } = options;
   try {
-    return await withListenerTls(transport, { config, clock: ports.clock, logger: logger.child({ part: "tls" }) });
+    const tlsLogger = logger.child({ part: "tls" });
+    const transport = await withListenerTls(shared, { config, clock: ports.clock, logger: tlsLogger });
+    reportExpiries(transport, metrics);
+    return transport;
   } catch (thrown) {
-    transport.close();
+    shared.close();
     throw thrown;
   }
+}
+
+function reportExpiries(transport: BrokerTransport, metrics: Metrics): void {
+  if (transport.certificateExpiries().length === 0) return;
+  metrics.gauge("quire_certificate_expiry_timestamp_seconds", (report) => {
+    for (const [kind, expiries] of groupBy(transport.certificateExpiries(), (each) => each.kind))
+      report(Math.min(...expiries.map(({ expiresMs }) => expiresMs)) / 1_000, { kind });
+  });
 }
 
 async function openSharedTransport({
@@ -122,9 +134,6 @@ async function openSharedTransport({
     };
   }
   const source = await CertificateFiles.open({ files: config.tls, nodeId: config.nodeId, clock, logger });
-  metrics.gauge("quire_certificate_expiry_timestamp_seconds", (report) => {
-    for (const { kind, expiresMs } of source.expiries) report(expiresMs / 1_000, { kind });
-  });
   const ofPeer = limitFailureLog(clock, (fields) =>
     logger.warn(fields, "refused a connection on the port for brokers"),
   );

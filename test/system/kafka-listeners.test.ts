@@ -2,15 +2,19 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { connect } from "node:tls";
 import kafkajs, { type KafkaConfig } from "kafkajs";
 import { splitAddress } from "../../src/base/address.js";
+import { silentLogger } from "../../src/base/ports.js";
+import { systemPorts } from "../../src/node/broker-ports.js";
+import { openBrokerTransport } from "../../src/node/broker-transport.js";
 import { resolve } from "../../src/node/settings.js";
 import { selfSignedSource } from "../../src/wire/tls/self-signed-source.js";
+import { MemoryMetrics } from "../support/memory-metrics.js";
 import { NODE_IDS, SecuredCluster } from "../support/secured-cluster.js";
 import { until, WAIT_MS_MAX } from "../support/until.js";
 
@@ -104,6 +108,20 @@ test("the external listener still needs TLS and a login, and the internal one ta
   await assert.rejects(viewOf(clientOf("external", { ssl: ANY_CERTIFICATE })));
   await assert.rejects(viewOf(clientOf("external", { sasl: ADA })));
   assert.deepEqual((await viewOf(clientOf("internal", { sasl: ADA }))).topics, ["salaries"]);
+});
+
+test("the metric of certificates covers that of a listener", async () => {
+  const metrics = new MemoryMetrics();
+  const kafka = {
+    externalListen: "127.0.0.1:1",
+    externalCertFile: join(folder, "crt"),
+    externalKeyFile: join(folder, "key"),
+  };
+  const { config } = resolve({ file: { name: "quire.yaml", content: { kafka } } });
+  const transport = await openBrokerTransport({ config, ports: systemPorts, logger: silentLogger, metrics });
+  const [expiry] = metrics.read("quire_certificate_expiry_timestamp_seconds");
+  transport.close();
+  assert.equal(expiry?.value, Date.parse(new X509Certificate(readFileSync(kafka.externalCertFile)).validTo) / 1_000);
 });
 
 test("a listener's own certificate is renewed without a restart", async () => {

@@ -30,10 +30,15 @@ export const topicDescribeCommand = command({
   },
 });
 
+/** Brokers keep notes of their own among the configurations of Kafka. */
+const OWN_MARKS = /^(quire|rocketmq)\./;
+
 /** A topic, and its partitions with their offsets. */
 interface Described {
   readonly topic: TopicDescription;
   readonly tiers: TierStatus | undefined;
+  /** The configurations from Kafka clients that have no setting of their own, such as `compression.type`. */
+  readonly kafkaConfigs: Readonly<Record<string, string>>;
   readonly partitions: readonly (TopicDescription["partitionStates"][number] & {
     readonly earliest: number | undefined;
     readonly latest: number | undefined;
@@ -45,8 +50,11 @@ async function describe(quire: Quire, name: string): Promise<Described> {
   const topic = await found.describe({ replicaStates: true });
   // While a partition has no leader, the offsets are unknown. The rest of the description is then shown without them.
   const [earliest, latest] = await Promise.all([found.offsets("earliest"), found.offsets("latest")]).catch(() => []);
+  // Only the controller is asked for them, and the rest is most useful while there is none.
+  const configs = await (await quire.backupCalls()).kafkaConfigs(name).catch(() => ({}));
   return {
     topic,
+    kafkaConfigs: Object.fromEntries(Object.entries(configs).filter(([key]) => !OWN_MARKS.test(key))),
     tiers: topic.settings.tiered === undefined ? undefined : await tierStatusOf(quire, name),
     partitions: topic.partitionStates.map((state) => ({
       ...state,
@@ -61,7 +69,7 @@ function jsonOf({ topic, partitions, tiers }: Described): object {
   return { ...topic, partitionStates: partitions.map((state) => ({ ...state, ...sizes?.[state.partition] })) };
 }
 
-function textOf({ topic, partitions, tiers }: Described): string {
+function textOf({ topic, partitions, tiers, kafkaConfigs }: Described): string {
   const missing = missingInTopic(topic);
   const pending = pendingQuorums(topic);
   const moving = partitions.filter(({ target }) => target !== undefined).length;
@@ -71,6 +79,7 @@ function textOf({ topic, partitions, tiers }: Described): string {
       ["id", topic.topicId],
       ["created", new Date(topic.createdMs).toISOString()],
       ...settingRows(topic).flatMap((row) => (row[0] === "quorum" ? quorumRows(topic, row[1]) : [row])),
+      ...Object.entries(kafkaConfigs).map(([key, value]) => ["Kafka", `${key}=${value}`] as const),
     ]),
     ...(tiers === undefined ? [] : tierStatusText(tiers)),
     table(

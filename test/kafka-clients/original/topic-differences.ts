@@ -186,7 +186,7 @@ export const TOPIC_DIFFERENCES: readonly Difference<Step>[] = [
       besideError(
         "quire",
         "CLUSTER_AUTHORIZATION_FAILED",
-        field("ListPartitionReassignments|DescribeUserScramCredentials", "topics|results", undefined, isEmpty),
+        field("ListPartitionReassignments", "topics", undefined, isEmpty),
       ),
     ),
   },

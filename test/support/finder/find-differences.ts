@@ -11,6 +11,7 @@ import type { Subject } from "./subject.js";
 /** The run ends early with this many kinds of failures. */
 const FINDINGS_MAX = 25;
 const MISMATCHES_SHOWN_MAX = 8;
+const PROGRESS_SEQUENCES = 100;
 
 export interface Search {
   /** One seed, or a range such as `100-199`. */
@@ -46,24 +47,31 @@ export async function findDifferences<Step>(subject: Subject<Step>, search: Sear
   const met = new Map<Difference<Step>, number>();
   let next = first;
   let stepCount = 0;
+  let played = 0;
+  let cutShort = 0;
   const work = async (): Promise<void> => {
     while (next <= last && findings.size < FINDINGS_MAX) {
       const seed = next++;
       const outcome = await play(subject, search, seed);
       stepCount += outcome.steps.length;
+      if ([...outcome.listed].some(({ diverges }) => diverges)) cutShort += 1;
+      if (++played % PROGRESS_SEQUENCES === 0) search.print(`${played} sequences, ${findings.size} kinds of failures`);
       for (const row of outcome.listed) met.set(row, (met.get(row) ?? 0) + 1);
       const [mismatch] = outcome.unlisted;
       if (mismatch === undefined) continue;
       const signature = signatureOf(subject, mismatch);
-      if (!findings.has(signature)) search.print(`seed ${seed} differs: ${signature}`);
+      if (!findings.has(signature))
+        search.print(`seed ${seed} differs: ${signature}: ${shown(mismatch.original)}, ${shown(mismatch.quire)}`);
       findings.set(signature, findings.get(signature) ?? { seeds: [], outcome });
       findings.get(signature)?.seeds.push(seed);
     }
   };
   await Promise.all(Array.from({ length: search.concurrency }, work));
-  search.print(`${next - first} sequences with ${stepCount} steps; sequences that met each listed difference:`);
-  for (const row of subject.differences.filter(({ covers }) => covers !== undefined))
-    search.print(`${String(met.get(row) ?? 0).padStart(6)} ${row.area}: ${row.inQuire.slice(0, 80)}`);
+  search.print(`${played} sequences with ${stepCount} steps; ${cutShort} ended at a listed difference (*)`);
+  for (const row of subject.differences.filter(({ covers }) => covers !== undefined)) {
+    const count = `${met.get(row) ?? 0}${row.diverges ? "*" : " "}`;
+    search.print(`${count.padStart(7)} ${row.area}: ${row.inQuire.slice(0, 80)}`);
+  }
   const reports: string[] = [];
   for (const [signature, { seeds, outcome }] of findings) {
     const shortest = search.shrinks ? await shrink(subject, search, seeds[0] ?? 0, outcome) : outcome;

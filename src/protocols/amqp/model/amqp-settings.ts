@@ -99,6 +99,19 @@ const settings = {
       change: "Quorum queues obey priorities, and stored queues tell all 255 of them apart.",
     },
   ),
+  exactManagement: formerly(
+    yesOrNo({
+      default: true,
+      doc: "Whether the management API names channels, words denials and sorts lists like RabbitMQ.",
+    }),
+    {
+      changedIn: "0.5",
+      value: false,
+      change:
+        "In the management API, a channel has the name of its connection instead of the client's address, a denial " +
+        "says `not_authorised`, and policies, bindings, virtual hosts and permissions have RabbitMQ's order.",
+    },
+  ),
   rabbitmqMetrics: yesOrNo({
     default: false,
     doc: "Whether the broker also exports metrics with RabbitMQ's names, for the Grafana dashboard RabbitMQ-Overview.",

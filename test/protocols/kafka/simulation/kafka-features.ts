@@ -17,6 +17,7 @@ import {
 import { type ProducerOptions, produce, transact } from "./kafka-writers.js";
 import { SESSION_MS } from "./memberships.js";
 import { shareGroup } from "./share-consumer.js";
+import { INTERNAL_REQUESTS, withInternalListener } from "./sim-kafka.js";
 
 const RACK = "kafka rack";
 const RECOMPRESSIONS = "changes of compression.type";
@@ -153,6 +154,16 @@ export const kafkaFeatures: readonly Feature[] = [
   }),
   reader("kafka reader", true, ["earliest", "time"], "Kafka searches by time", "Kafka fetches of a gap"),
   reader("kafka uncommitted reader", false, ["earliest", "latest"]),
+  kafkaFeature({
+    name: "kafka listeners",
+    needs: ["kafka producer"],
+    listeners: ["kafka", "internal"],
+    paths: [INTERNAL_REQUESTS],
+    cast(stage) {
+      withInternalListener.add(stage);
+      return {};
+    },
+  }),
   kafkaFeature({
     name: RACK,
     needs: ["kafka reader"],

@@ -9,7 +9,7 @@ import {
 import { KafkaBrokers } from "../../../../src/protocols/kafka/tools/wire-client/kafka-brokers.js";
 import { addressOf } from "../../../../src/protocols/kafka/tools/wire-client/kafka-cluster.js";
 import { errorOf } from "../../../../src/protocols/kafka/tools/wire-client/kafka-error.js";
-import type { SocketRoleLife } from "../../../simulation/run/stage/stage.js";
+import type { SocketRoleLife, Stage } from "../../../simulation/run/stage/stage.js";
 import { historyOf } from "./kafka-history.js";
 
 export const BACKOFF_MS = 100;
@@ -18,6 +18,11 @@ const REQUEST_MS = 3_000;
 /** The versions that name topics, and a single group or coordinator. */
 const VERSIONS_MAX: Readonly<Record<string, number>> = { Fetch: 12, FindCoordinator: 3, OffsetFetch: 7 };
 const MOVED: readonly number[] = [ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE];
+
+const INTERNAL_PORT = 19092;
+export const INTERNAL_REQUESTS = "requests to the internal Kafka listener";
+/** The runs in which half of the clients use a second listener. */
+export const withInternalListener = new WeakSet<Stage>();
 
 export interface SimKafkaOptions {
   readonly clientId: string;
@@ -35,6 +40,7 @@ export class SimKafka implements Disposable {
   readonly #metadataAgeMs: number;
   /** Like Java's, a client has separate connections for records and for its coordinator. A join may take long. */
   readonly #links: Readonly<Record<"data" | "coordinator" | "join", KafkaBrokers>>;
+  readonly #port: number;
   #metadata: MetadataResponse | undefined;
   #refreshMs = 0;
   #refreshing: Promise<void> | undefined;
@@ -44,6 +50,7 @@ export class SimKafka implements Disposable {
     this.life = life;
     this.topic = topic;
     this.#metadataAgeMs = metadataAgeMs;
+    this.#port = withInternalListener.has(life.stage) && life.random.oneIn(2) ? INTERNAL_PORT : 9092;
     const { process, connectSocket } = life;
     const access = { brokers: [], tls: undefined, login: undefined, clientId, clock: process.clock, connectSocket };
     const link = (timeoutMs: number): KafkaBrokers => new KafkaBrokers({ ...access, timeoutMs });
@@ -94,7 +101,7 @@ export class SimKafka implements Disposable {
   toAny<Request, Response>(api: ClientCodec<Request, Response>, request: NoInfer<Request>) {
     const { random, stage } = this.life;
     const address = random.pick(stage.brokers.filter(({ isOff }) => !isOff))?.address ?? "";
-    return this.#send(this.#links.coordinator, address.replace(/\d+$/, "9092"), api, request);
+    return this.#send(this.#links.coordinator, address.replace(/\d+$/, String(this.#port)), api, request);
   }
 
   /** Returns undefined, after a pause, if the request should be repeated. A client has only one coordinator. */
@@ -147,6 +154,10 @@ export class SimKafka implements Disposable {
     api: ClientCodec<Request, Response>,
     request: Request,
   ): Promise<Response | undefined> {
+    const { stage, name } = this.life;
+    if (!address.endsWith(`:${this.#port}`) && address !== "")
+      historyOf(stage).complain("a Kafka client learns only the addresses of its listener", name, address);
+    if (this.#port === INTERNAL_PORT) stage.count(INTERNAL_REQUESTS);
     try {
       return await link.send(address, api, request, { maxVersion: VERSIONS_MAX[api.name] ?? api.maxVersion });
     } catch (thrown) {

@@ -1,6 +1,7 @@
 import { ROCKETMQ_REMOTING } from "../../../../src/protocols/rocketmq/model/rocketmq-settings.js";
 import type { Feature } from "../../../simulation/run/mix/feature.js";
 import { guest } from "../../../simulation/run/mix/guest.js";
+import { REPLIES, REQUESTS, remotingRequests } from "./remoting/requests.js";
 import { broadcaster, litePuller, pushGroup, remotingProducer } from "./remoting/shared-topic.js";
 import { withGrpcClients, withRemotingClients } from "./rocketmq-simulation.js";
 import { fifoGroup, plainGroup, producer } from "./shared-topic.js";
@@ -20,6 +21,7 @@ export const rocketmqFeatures: readonly Feature[] = [
   { name: "rocketmq group", listeners: grpc, paths: ["rocketmq: messages of Plain"], cast: plainGroup },
   { name: "rocketmq fifo group", listeners: grpc, paths: ["rocketmq: messages of Fifo"], cast: fifoGroup },
   { name: "remoting producer", writes: true, listeners: remoting, paths: ["remoting: sends"], cast: remotingProducer },
+  { name: "remoting requests", writes: true, listeners: remoting, paths: [REQUESTS, REPLIES], cast: remotingRequests },
   { name: "remoting group", listeners: remoting, paths: ["remoting: pushed", "remoting: retries"], cast: pushGroup },
   { name: "remoting broadcast", listeners: remoting, paths: ["remoting: broadcast"], cast: broadcaster },
   { name: "remoting pull", listeners: remoting, paths: ["remoting: pulled"], cast: litePuller },

@@ -10,6 +10,7 @@ import { ignoreRefusal } from "../queues/sim-worker.js";
 import { type Cast, drawKey, HOUR_MS, type Life, noteOutcome, pace } from "../stage/stage.js";
 import { grpcRepertoire } from "./grpc-repertoire.js";
 import { rulesFeature } from "./rules-feature.js";
+import { OTHER_HOSTS } from "./trial.js";
 import { CALL_MS, connectAs } from "./visitor.js";
 
 const EFFECTS = ["read", "written", "changed", "emptied", "destroyed"];
@@ -28,6 +29,7 @@ export const accessFeatures: readonly Feature[] = [
       "forbidden attempts",
       "changed rules",
       "revoked logins",
+      OTHER_HOSTS,
       ...EFFECTS.map((effect) => `trials with data that is ${effect}`),
     ],
   }),

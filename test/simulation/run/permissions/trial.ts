@@ -21,6 +21,8 @@ interface Suspect {
   readonly rules: readonly Rule[];
 }
 
+export const OTHER_HOSTS = "rules for other hosts";
+
 const FORBIDDEN_USERS = 3;
 /** The time in which an effect usually shows. Records are also looked for after the allowed user has succeeded. */
 const EFFECT_MS = 300;
@@ -115,6 +117,7 @@ export class PermissionTrial implements Trial {
     const first = BROAD_RULES.map((rule) => ({ ...rule, principal: `role:${name}-first` }));
     const changes = isRevoked || random.oneIn(2);
     await this.#persist("rules are added", () => security.changeRules({ add: changes ? first : rules }));
+    await this.#addRulesOfOtherHosts(name, { deny: false });
     await this.#attempt(() => way.open?.(user, data));
     if (changes) {
       await this.#persist("rules are added", () => security.changeRules({ add: rules }));
@@ -131,12 +134,30 @@ export class PermissionTrial implements Trial {
     return { user, rules, why: isRevoked ? "its login is revoked" : verdict.why };
   }
 
+  /** Adds a grant or denial of everything for a network that no client is in, which must change no verdict. */
+  async #addRulesOfOtherHosts(user: string, { deny }: { readonly deny: boolean }): Promise<void> {
+    if (!this.life.random.oneIn(3)) return;
+    const principal = `host:192.0.2.0/24/user:${user}`;
+    const add = (["topic", "group"] as const).map((resource) => ({
+      principal,
+      deny,
+      resource,
+      name: "*",
+      operation: "all" as const,
+    }));
+    // The feature level may be too low for hosts.
+    await this.#attempt(() =>
+      this.operator.security.changeRules({ add }).then(() => this.life.stage.count(OTHER_HOSTS)),
+    );
+  }
+
   async #tryAllowed(data: Data): Promise<void> {
     const user = await this.#persist("a user is created", () => this.#createUser());
     const { name } = user;
     const { rules } = drawRules(this.life.random, { name, role: name }, this.#deed(data, name), "allowed");
     this.#log(`${name} has ${rules.map(ruleText).join(", ")}`);
     await this.#persist("rules are added", () => this.operator.security.changeRules({ add: rules }));
+    await this.#addRulesOfOtherHosts(name, { deny: true });
     for (let patienceMs = 1_500; ; patienceMs = Math.min(2 * patienceMs, 10_000)) {
       this.#lastFailure = "";
       await this.#attempt(() => this.#pairing.way.open?.(user, data));

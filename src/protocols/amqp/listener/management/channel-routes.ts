@@ -22,17 +22,20 @@ export const channelRoutes: Routes = {
     const { name } = request.at;
     // Release 0.4.0 names a channel by its client's address.
     const hasName: Selection = (each) =>
-      channelDetails(each).name === name || `${each.address} (${each.channel})` === name;
+      channelDetails(each, request).name === name || `${each.address} (${each.channel})` === name;
     const [channel] = await visibleChannels(request, hasName);
     if (channel === undefined) throw notFound(`no channel ${shown(name)}`);
-    return withColumns(channelJson(channel), request.query);
+    return withColumns(channelJson(channel, request), request.query);
   },
 };
 
 type Selection = (channel: ListedChannel) => boolean;
 
 const listChannels = async (request: ApiRequest, matches: Selection): Promise<Answer> =>
-  await listedByName(await mapInTurns(laneOf(request), await visibleChannels(request, matches), channelJson), request);
+  await listedByName(
+    await mapInTurns(laneOf(request), await visibleChannels(request, matches), (each) => channelJson(each, request)),
+    request,
+  );
 
 async function visibleChannels(request: ApiRequest, matches: Selection): Promise<ListedChannel[]> {
   const { routing, vhost, call } = request;
@@ -47,8 +50,16 @@ async function visibleChannels(request: ApiRequest, matches: Selection): Promise
   );
 }
 
-function channelJson(channel: ListedChannel) {
-  const { name, number, node, user, connection_name: connection, peer_host, peer_port } = channelDetails(channel);
+function channelJson(channel: ListedChannel, request: ApiRequest) {
+  const {
+    name,
+    number,
+    node,
+    user,
+    connection_name: connection,
+    peer_host,
+    peer_port,
+  } = channelDetails(channel, request);
   return {
     name,
     number,

@@ -23,7 +23,7 @@ import type { ListedConnection } from "../../service/listed-channels.js";
 import type { ListedConsumer } from "../../service/listed-consumers.js";
 import { type Answer, NO_CONTENT } from "./http-problem.js";
 import { listed, listedByName, withColumns } from "./list-query.js";
-import { ALTER_CLUSTER, type ApiRequest, DESCRIBE_CLUSTER, laneOf, may, type Routes } from "./route.js";
+import { ALTER_CLUSTER, type ApiRequest, DESCRIBE_CLUSTER, isExact, laneOf, may, type Routes } from "./route.js";
 
 const PAGE = 1_000;
 /** The name of a client without a login. */
@@ -160,20 +160,14 @@ async function listConsumers(request: ApiRequest): Promise<Answer> {
     may(request, onVhost("describe", queue.vhost)) && may(request, onQueue("describe", queue));
   const lane = laneOf(request);
   const consumers = await filterInTurns(lane, await routing.amqp.temporary.listConsumers(vhost, call), isVisible);
-  return await listed(await mapInTurns(lane, consumers, consumerJson), request);
+  return await listed(await mapInTurns(lane, consumers, (each) => consumerJson(each, request)), request);
 }
 
 /** Only the leader of a queue knows which single consumer is active, so all count as active. */
-function consumerJson({
-  queue,
-  tag,
-  noAck,
-  exclusive,
-  prefetch,
-  timeoutMs,
-  arguments: table,
-  ...owner
-}: ListedConsumer) {
+function consumerJson(
+  { queue, tag, noAck, exclusive, prefetch, timeoutMs, arguments: table, ...owner }: ListedConsumer,
+  request: ApiRequest,
+) {
   return {
     queue,
     consumer_tag: tag,
@@ -183,22 +177,26 @@ function consumerJson({
     consumer_timeout: timeoutMs,
     arguments: table,
     active: true,
-    channel_details: channelDetails(owner),
+    channel_details: channelDetails(owner, request),
   };
 }
 
-export function channelDetails({
-  nodeId,
-  address,
-  connectionId = address,
-  channel,
-  user,
-}: Pick<ListedConsumer, "nodeId" | "address" | "connectionId" | "channel" | "user">) {
+export function channelDetails(
+  {
+    nodeId,
+    address,
+    connectionId = address,
+    channel,
+    user,
+  }: Pick<ListedConsumer, "nodeId" | "address" | "connectionId" | "channel" | "user">,
+  request: ApiRequest,
+) {
+  const connection = isExact(request) ? connectionId : address;
   const { host, port } = splitAddress(address);
   return {
-    name: `${connectionId} (${channel})`,
+    name: `${connection} (${channel})`,
     number: channel,
-    connection_name: connectionId,
+    connection_name: connection,
     node: nodeName(nodeId),
     peer_host: host,
     peer_port: port,

@@ -50,16 +50,26 @@ const ERRORS: Readonly<Record<number, string>> = {
   405: "method_not_allowed",
 };
 
+const ASK_FOR_PASSWORD = { "www-authenticate": 'Basic realm="Quire"' };
+
+/**
+ * Answers a missing permission like RabbitMQ, which spells it unlike a failed login. A caller without a login is asked
+ * for its password, because clients such as Python's urllib send it only then.
+ */
+export const denied = (reason: string, authorization: string | undefined): Answer => ({
+  status: 401,
+  headers: authorization === undefined ? ASK_FOR_PASSWORD : undefined,
+  json: { error: "not_authorised", reason },
+});
+
 export function answerOfError(thrown: unknown): Answer {
   const error = thrown instanceof HttpProblem ? thrown : toQuireError(thrown);
   const status = typeof error.status === "number" ? error.status : (STATUSES[error.status] ?? 400);
   const reason = error.message;
-  // RabbitMQ has two spellings, and asks only a caller without a login for a password.
-  if (error.status === "PERMISSION_DENIED") return { status, json: { error: "not_authorised", reason } };
   const ownHeaders = error instanceof HttpProblem ? error.headers : undefined;
   return {
     status,
-    headers: status === 401 ? { "www-authenticate": 'Basic realm="Quire"' } : ownHeaders,
+    headers: status === 401 ? ASK_FOR_PASSWORD : ownHeaders,
     json: { error: ERRORS[status] ?? (status < 500 ? "bad_request" : "unavailable"), reason },
   };
 }

@@ -1,5 +1,6 @@
 import { createServer } from "node:http";
 import { splitBasic } from "../../../../base/access/basic-credentials.js";
+import { QuireError } from "../../../../base/errors.js";
 import type { Listener, ListenerParts } from "../../../../server/listener/listener.js";
 import type { SessionLogin } from "../../../../server/listener/session-login.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
@@ -12,12 +13,12 @@ import { channelRoutes } from "./channel-routes.js";
 import { clusterRoutes } from "./cluster-routes.js";
 import { connectionRoutes } from "./connection-routes.js";
 import { HttpConnection, type HttpRequest } from "./http-connection.js";
-import { type Answer, HttpProblem } from "./http-problem.js";
+import { type Answer, denied, HttpProblem } from "./http-problem.js";
 import { messageRoutes } from "./message-routes.js";
 import { nodeRoutes } from "./node-routes.js";
 import { queueRoutes } from "./queue-routes.js";
 import { readJson } from "./read-json.js";
-import { ALTER_CLUSTER, findRoute, type ManagedBroker, type Routes } from "./route.js";
+import { ALTER_CLUSTER, findRoute, isExact, type ManagedBroker, type Routes } from "./route.js";
 import { topologyRoutes } from "./topology-routes.js";
 import { userRoutes } from "./user-routes.js";
 
@@ -78,7 +79,17 @@ class ManagementApi {
     this.#options = options;
   }
 
-  async answer({ method = "", url = "", headers, session, body: readBody }: HttpRequest): Promise<Answer> {
+  async answer(request: HttpRequest): Promise<Answer> {
+    try {
+      return await this.#answer(request);
+    } catch (thrown) {
+      const isDenial = thrown instanceof QuireError && thrown.status === "PERMISSION_DENIED";
+      if (isDenial && isExact(this.#options)) return denied(thrown.message, request.headers.authorization);
+      throw thrown;
+    }
+  }
+
+  async #answer({ method = "", url = "", headers, session, body: readBody }: HttpRequest): Promise<Answer> {
     const { routing, hosts } = this.#options;
     const { topology } = routing.amqp;
     checkNotFromPage(headers);

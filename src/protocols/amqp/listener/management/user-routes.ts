@@ -18,7 +18,16 @@ import { listObjects } from "../../service/definitions/list-objects.js";
 import { UserAccess, vhostsByRuleName } from "../../service/definitions/user-access.js";
 import { type Answer, badRequest, declared, NO_CONTENT, notFound } from "./http-problem.js";
 import { listed, listedByName, withColumns } from "./list-query.js";
-import { ALTER_CLUSTER, type ApiRequest, DESCRIBE_CLUSTER, entryOf, laneOf, oneOf, type Routes } from "./route.js";
+import {
+  ALTER_CLUSTER,
+  type ApiRequest,
+  DESCRIBE_CLUSTER,
+  entryOf,
+  isExact,
+  laneOf,
+  oneOf,
+  type Routes,
+} from "./route.js";
 
 const routes: Routes = {
   "GET users": async (request) => await listedByName(await ofAllUsers(request, userJson), request),
@@ -173,7 +182,9 @@ async function listByVhost(
   request: ApiRequest,
   itemsOf: (user: UserAccess) => readonly { readonly vhost: string; readonly user: string }[],
 ): Promise<Answer> {
-  const sorted = await sortInTurns(laneOf(request), (await ofAllUsers(request, itemsOf)).flat(), (a, b) =>
+  const items = (await ofAllUsers(request, itemsOf)).flat();
+  if (!isExact(request)) return await listed(items, request);
+  const sorted = await sortInTurns(laneOf(request), items, (a, b) =>
     compareNames({ vhost: a.vhost, name: a.user }, { vhost: b.vhost, name: b.user }),
   );
   return await listed(sorted, request);

@@ -18,17 +18,18 @@ export async function callApi(
   options: ApiOptions,
   line: string,
   body?: object | string,
-): Promise<{ status: number; json: Message; location?: string; allow?: string }> {
+): Promise<{ status: number; json: Message; location?: string; allow?: string; challenge?: string }> {
   const [method, path] = line.split(" ");
   const target = { ...options, host: "127.0.0.1", method, path: `/api/${path}`, agent: false };
   const request =
     options.ca === undefined ? requestPlain(target) : requestSecure({ ...target, servername: "localhost" });
   const [response] = await once(request.end(typeof body === "object" ? JSON.stringify(body) : body), "response");
   const answer = await text(response);
-  const { location, allow } = response.headers;
+  const { location, allow, "www-authenticate": challenge } = response.headers;
   return {
     ...(location && { location }),
     ...(allow && { allow }),
+    ...(challenge && { challenge }),
     status: response.statusCode,
     json: answer === "" ? undefined : JSON.parse(answer),
   };

@@ -48,6 +48,7 @@ test("bindings are sorted, a plus in a key also finds a space, and amq.default i
   assert.deepEqual(await keys(), ["a%20b", "z"]);
   const refused = await api(`POST bindings/${vhost}/e/amq.topic/e/amq.default`);
   assert.deepEqual([refused.status, refused.json.error], [401, "not_authorised"]);
+  assert.equal(refused.challenge, 'Basic realm="Quire"');
 });
 
 test("an exchange shows its policy, a virtual host its metadata, and a wrong method the right ones", async () => {

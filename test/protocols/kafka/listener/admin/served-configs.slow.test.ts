@@ -18,6 +18,7 @@ import {
   type Packing,
   recordsOfKafkaBatch,
 } from "../../../../support/kafka-records.js";
+import { runQuire } from "../../../../support/with-secured-cluster.js";
 
 const RECORDS = [kafkaRecord("a", "x".repeat(20_000)), kafkaRecord(null, null, 2_000)];
 
@@ -141,4 +142,11 @@ test("too many ACLs in one request get an error, not a closed connection", async
   const { results } = await kafka.connection.send(CreateAclsClient, 3, { creations: Array(1_001).fill({}) });
   assert.deepEqual([results.length, results[0]?.errorCode], [1_001, ErrorCode.INVALID_REQUEST]);
   assert.match(results[0]?.errorMessage ?? "", /the limit is 1000: split it/);
+});
+
+test("quire topic describe shows a topic's compression.type", async () => {
+  await using kafka = await start();
+  await kafka.create("packed", { "compression.type": "zstd" });
+  const output = await runQuire(["topic", "describe", "packed", "--brokers", kafka.cluster.brokers.addresses.join()]);
+  assert.match(JSON.stringify(output), /Kafka +compression\.type=zstd/);
 });

@@ -26,7 +26,7 @@ import type { RemotingLife } from "./remoting-life.js";
 import { LEVEL_MS, RETRIES_MAX, type RemotingGroup, scaleBrokerTimes } from "./remoting-plan.js";
 
 /** Leaves the checks of messages to the ledger of the shared topic. The locks are still checked. */
-class SharedMessages extends RemotingLedger {
+export class SharedMessages extends RemotingLedger {
   readonly #stage: Stage;
   readonly #reading: Reading | undefined;
 
@@ -58,7 +58,7 @@ class SharedMessages extends RemotingLedger {
   }
 }
 
-function lifeOf(life: SocketRoleLife, ledger: RemotingLedger): RemotingLife {
+export function lifeOf(life: SocketRoleLife, ledger: RemotingLedger): RemotingLife {
   const { world, brokers } = life.stage;
   const run = {
     ledger,

@@ -53,7 +53,9 @@ export async function describeScramCredentials(
     });
     return { ...SUCCESS, results };
   } catch (thrown) {
-    return outcomeOf(thrown);
+    // Kafka repeats the error for each named user.
+    const outcome = outcomeOf(thrown);
+    return { ...outcome, results: asked.map((user) => ({ user, ...outcome })) };
   }
 }
 
