@@ -180,7 +180,8 @@ export const TOPIC_DIFFERENCES: readonly Difference<Step>[] = [
       ),
       codes("DeleteTopics", ["UNKNOWN_TOPIC_OR_PARTITION"], ["TOPIC_AUTHORIZATION_FAILED"]),
       field("OffsetCommit", "errorCode", isPositive, ErrorCode.OFFSET_METADATA_TOO_LARGE),
-      codes("Produce", ["INVALID_PRODUCER_EPOCH"], ["INVALID_RECORD"]),
+      codes("Produce", ["INVALID_PRODUCER_EPOCH", "MESSAGE_TOO_LARGE"], ["INVALID_RECORD"]),
+      codes("Produce", ["INVALID_RECORD"], ["OUT_OF_ORDER_SEQUENCE_NUMBER"]),
       inStep(/"other":true/, field("\\w+", "\\w*[eE]rrorCode", isPositive, ErrorCode.NOT_COORDINATOR)),
       besideError("quire", "INVALID_REQUEST", field("IncrementalAlterConfigs", "responses")),
       besideError(

@@ -80,7 +80,8 @@ export class Observations {
       properties["messageExpiryInterval"] = "the rest";
     if (responseTopic !== undefined) properties["responseTopic"] = responseTopic.replaceAll(this.#name, MATCH);
     const isEarly = performance.now() < (timing?.leftMs ?? 0) + (timing?.delaySeconds ?? 0) * 1_000;
-    const isOrdered = this.#keepsOrder && qos > 0 && !retain;
+    // The timers of delayed wills have no order.
+    const isOrdered = this.#keepsOrder && qos > 0 && !retain && !timing?.delaySeconds;
     this.#messages.push({
       lane: `${receiver.to} ${receiver.isGroup ? tag : isOrdered ? "" : name}`,
       to: receiver.to,

@@ -39,6 +39,17 @@ export const RABBITMQ_ROWS: readonly Difference<CrossingStep>[] = [
     reason: "Subscriptions are no queues or bindings.",
   },
   {
+    area: "`amq.topic`: UNSUBSCRIBE",
+    inQuire: "A resumed session knows its filter with a dot. RabbitMQ removes it too, but answers 0x11.",
+    reason: "The subscription exists.",
+    covers: ({ step, field, original, quire }) =>
+      field === "packets.granted" &&
+      original === 0x11 &&
+      quire === 0 &&
+      step.kind === "unsubscribe" &&
+      step.filter.includes("."),
+  },
+  {
     area: "`amq.topic`: QoS",
     inQuire: "A transient AMQP message arrives with QoS 1 instead of 0.",
     reason: "An offline session would miss a confirmed message.",
