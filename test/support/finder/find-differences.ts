@@ -12,9 +12,11 @@ import type { Subject } from "./subject.js";
 const FINDINGS_MAX = 25;
 const MISMATCHES_SHOWN_MAX = 8;
 const PROGRESS_SEQUENCES = 100;
+/** After this time, the shortest sequence so far is reported. */
+const SHRINK_MS_MAX = 300_000;
 
 export interface Search {
-  /** One seed, or a range such as `100-199`. */
+  /** Seeds and ranges, such as `7,100-199`. */
   readonly seeds: string;
   /** The number of sequences that run at once. */
   readonly concurrency: number;
@@ -40,18 +42,14 @@ interface Finding<Step> {
 
 /** @throws AssertionError with a short sequence for each kind of difference that the subject does not list */
 export async function findDifferences<Step>(subject: Subject<Step>, search: Search): Promise<void> {
-  assert.match(search.seeds, /^\d+(-\d+)?$/, "SEEDS is a number or a range such as 100-199");
-  const [first = 0, last = first] = search.seeds.split("-").map(Number);
-  assert.ok(first <= last, "SEEDS names a seed");
+  const seeds = seedsOf(search.seeds);
   const findings = new Map<string, Finding<Step>>();
   const met = new Map<Difference<Step>, number>();
-  let next = first;
   let stepCount = 0;
   let played = 0;
   let cutShort = 0;
   const work = async (): Promise<void> => {
-    while (next <= last && findings.size < FINDINGS_MAX) {
-      const seed = next++;
+    for (let seed = seeds.shift(); seed !== undefined && findings.size < FINDINGS_MAX; seed = seeds.shift()) {
       const outcome = await play(subject, search, seed);
       stepCount += outcome.steps.length;
       if ([...outcome.listed].some(({ diverges }) => diverges)) cutShort += 1;
@@ -80,6 +78,15 @@ export async function findDifferences<Step>(subject: Subject<Step>, search: Sear
   if (reports.length > 0) assert.fail(reports.join("\n\n"));
 }
 
+function seedsOf(text: string): number[] {
+  assert.match(text, /^\d+(-\d+)?(,\d+(-\d+)?)*$/, "SEEDS has numbers or ranges, such as 7,100-199");
+  return text.split(",").flatMap((range) => {
+    const [first = 0, last = first] = range.split("-").map(Number);
+    assert.ok(first <= last, `the range ${range} of SEEDS names a seed`);
+    return Array.from({ length: last - first + 1 }, (_, at) => first + at);
+  });
+}
+
 /** The name is random, so that an original can serve several runs. Its length is fixed, because sizes include it. */
 const play = <Step>(subject: Subject<Step>, { patienceMs }: Search, seed: number, steps?: readonly Step[]) =>
   playSequence(subject, { seed, name: `s${randomBytes(5).toString("hex")}`, patienceMs, ...(steps && { steps }) });
@@ -97,7 +104,9 @@ async function shrink<Step>(
 ): Promise<Outcome<Step>> {
   const signatures = ({ unlisted }: Outcome<Step>): string[] => unlisted.map((each) => signatureOf(subject, each));
   const outcomes = new Map([[outcome.steps, outcome]]);
+  const endMs = performance.now() + SHRINK_MS_MAX;
   const shortest = await shrinkSteps(outcome.steps, async (steps) => {
+    if (performance.now() > endMs) return undefined;
     const attempt = await play(subject, search, seed, steps);
     if (!signatures(attempt).includes(signatures(outcome)[0] ?? "")) return undefined;
     outcomes.set(attempt.steps, attempt);

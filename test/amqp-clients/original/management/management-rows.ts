@@ -38,7 +38,7 @@ const LOOSE_ARGUMENT = [
   /(invalid|inequivalent) arg 'x-dead-letter-strategy/,
 ];
 const LOOSE_INPUT = [
-  /not_boolean",null|null_not_allowed|not_int|not_base64/,
+  /not_boolean",null|null_not_allowed|invalid exchange type .null.|not_int|not_base64/,
   /key_missing,(encoding|properties)|tags_not_present|not recognised/,
 ];
 
@@ -237,6 +237,26 @@ export const MANAGEMENT_ROWS: readonly Row[] = [
       (original === undefined || (quire === undefined && isDefault(original))),
   },
   {
+    area: "API: bindings",
+    inQuire: "The `Location` of a new binding has `%20` for a space in its key, where RabbitMQ has `+`.",
+    reason: "It equals the binding's `properties_key`. Both forms find the binding.",
+    covers: ({ field, original, quire }) =>
+      field === "headers.location" && String(original).replaceAll("%2B", "%2520") === quire,
+  },
+  {
+    area: "API: headers",
+    inQuire: "An integer beyond 2^53 in the headers of a message is a text.",
+    reason: "Most JSON parsers would round a number.",
+    covers: ({ field, original, quire }) =>
+      field.startsWith("json.properties.headers") && !Number.isSafeInteger(original) && Number(quire) === original,
+  },
+  {
+    area: "API: limits",
+    inQuire: "Deleting a limit of an unknown name gives 400 instead of 204.",
+    reason: "The name is probably misspelled, and the limit would stay.",
+    covers: (found) => /^DELETE \w+-limits/.test(routeOf(found)) && hasStatuses(found, /204/, /400/),
+  },
+  {
     area: "API: arguments",
     inQuire: "A classic queue shows the arguments that were declared. RabbitMQ adds `x-queue-type`.",
     reason: "Tools that compare the arguments with their files see no drift.",
@@ -304,6 +324,17 @@ export const MANAGEMENT_ROWS: readonly Row[] = [
       step.method.kind === "basic.consume" &&
       queues.get(step.method.queue) !== "stream" &&
       fieldOf(step.method.arguments, "x-stream-offset") !== undefined,
+  },
+  {
+    area: "Streams",
+    inQuire: "A consumer without acknowledgements gets 540, also if it has another fault. RabbitMQ reports that first.",
+    reason: "Each of the errors is true.",
+    excludes: (step, { queues }) =>
+      step.kind === "operation" &&
+      step.method.kind === "basic.consume" &&
+      step.method.noAck &&
+      queues.get(step.method.queue) === "stream" &&
+      step.method.arguments.length > 0,
   },
   {
     area: "Streams",

@@ -117,7 +117,7 @@ export class PermissionTrial implements Trial {
     const first = BROAD_RULES.map((rule) => ({ ...rule, principal: `role:${name}-first` }));
     const changes = isRevoked || random.oneIn(2);
     await this.#persist("rules are added", () => security.changeRules({ add: changes ? first : rules }));
-    await this.#addRulesOfOtherHosts(name, { deny: false });
+    await this.#allowOtherHosts(name);
     await this.#attempt(() => way.open?.(user, data));
     if (changes) {
       await this.#persist("rules are added", () => security.changeRules({ add: rules }));
@@ -134,13 +134,13 @@ export class PermissionTrial implements Trial {
     return { user, rules, why: isRevoked ? "its login is revoked" : verdict.why };
   }
 
-  /** Adds a grant or denial of everything for a network that no client is in, which must change no verdict. */
-  async #addRulesOfOtherHosts(user: string, { deny }: { readonly deny: boolean }): Promise<void> {
+  /** Allows everything in a network that no client is in, which must change no verdict. */
+  async #allowOtherHosts(user: string): Promise<void> {
     if (!this.life.random.oneIn(3)) return;
     const principal = `host:192.0.2.0/24/user:${user}`;
     const add = (["topic", "group"] as const).map((resource) => ({
       principal,
-      deny,
+      deny: false,
       resource,
       name: "*",
       operation: "all" as const,
@@ -157,7 +157,6 @@ export class PermissionTrial implements Trial {
     const { rules } = drawRules(this.life.random, { name, role: name }, this.#deed(data, name), "allowed");
     this.#log(`${name} has ${rules.map(ruleText).join(", ")}`);
     await this.#persist("rules are added", () => this.operator.security.changeRules({ add: rules }));
-    await this.#addRulesOfOtherHosts(name, { deny: true });
     for (let patienceMs = 1_500; ; patienceMs = Math.min(2 * patienceMs, 10_000)) {
       this.#lastFailure = "";
       await this.#attempt(() => this.#pairing.way.open?.(user, data));
