@@ -123,4 +123,11 @@ export const GROUP_DIFFERENCES: readonly Difference<Step>[] = [
     inQuire: "If a member holds only some records of an acknowledgement, those count.",
     reason: "Undoing them would process them again.",
   },
+  {
+    area: "Groups",
+    inQuire: "In the new protocol, a commit with an earlier epoch of its member gets STALE_MEMBER_EPOCH.",
+    reason: "Kafka answers so too before its KIP-1251. Clients repeat the commit with their new epoch.",
+    covers: codes("OffsetCommit", ["NONE"], ["STALE_MEMBER_EPOCH"]),
+    diverges: true,
+  },
 ];

@@ -196,4 +196,18 @@ export const RECORD_DIFFERENCES: readonly Difference<Step>[] = [
       ],
     ),
   },
+  {
+    area: "Batches",
+    inQuire: "A producer's batch may have the flag LogAppendTime. Kafka answers INVALID_TIMESTAMP.",
+    reason: "Earlier releases accept it.",
+    covers: inStep(/"attributes":8\b/, codes("Produce", ["INVALID_TIMESTAMP"], ["NONE"])),
+    diverges: true,
+  },
+  {
+    area: "Epochs",
+    inQuire: "InitProducerId with an epoch that the producer was never given gets PRODUCER_FENCED.",
+    reason: "Kafka accepts it if it has meanwhile raised the epoch to that number itself.",
+    covers: inStep(/"plus":1/, codes("InitProducerId", ["NONE"], ["PRODUCER_FENCED"])),
+    diverges: true,
+  },
 ];

@@ -181,14 +181,25 @@ export const TOPIC_DIFFERENCES: readonly Difference<Step>[] = [
       codes("DeleteTopics", ["UNKNOWN_TOPIC_OR_PARTITION"], ["TOPIC_AUTHORIZATION_FAILED"]),
       field("OffsetCommit", "errorCode", isPositive, ErrorCode.OFFSET_METADATA_TOO_LARGE),
       codes("Produce", ["INVALID_PRODUCER_EPOCH", "MESSAGE_TOO_LARGE"], ["INVALID_RECORD"]),
+      codes("JoinGroup", ["UNKNOWN_MEMBER_ID"], ["INCONSISTENT_GROUP_PROTOCOL"]),
+      codes("CreateTopics", ["INVALID_TOPIC_EXCEPTION"], ["INVALID_CONFIG"]),
       codes("Produce", ["INVALID_RECORD"], ["OUT_OF_ORDER_SEQUENCE_NUMBER"]),
       inStep(/"other":true/, field("\\w+", "\\w*[eE]rrorCode", isPositive, ErrorCode.NOT_COORDINATOR)),
       besideError("quire", "INVALID_REQUEST", field("IncrementalAlterConfigs", "responses")),
       besideError(
         "quire",
         "CLUSTER_AUTHORIZATION_FAILED",
-        field("ListPartitionReassignments", "topics", undefined, isEmpty),
+        anyOf(
+          field("ListPartitionReassignments", "topics", undefined, isEmpty),
+          field("DescribeUserScramCredentials", "user", ""),
+        ),
       ),
     ),
+  },
+  {
+    area: "Configurations",
+    inQuire: "A number is shown without the spaces around it.",
+    reason: "It is the same value.",
+    covers: (found) => field("CreateTopics", "value")(found) && String(found.original).trim() === found.quire,
   },
 ];

@@ -153,7 +153,11 @@ const REMOTING: Draws<RemotingSteps> = {
   ],
   transaction: [
     3,
-    (table) => ({ ...sendingOf(table), ...endingOf(table.dice), message: remotingMessage(table, true) }),
+    (table) => {
+      // No producer counts retries in a half message. RocketMQ forgets that count when it checks the message.
+      const { reconsumeTimes: _, ...sending } = sendingOf(table);
+      return { ...sending, ...endingOf(table.dice), message: remotingMessage(table, true) };
+    },
   ],
   recall: [1, (table) => ({ message: remotingMessage(table, true), handle: handleOf(table.dice) })],
   request: [
@@ -235,7 +239,8 @@ const REMOTING: Draws<RemotingSteps> = {
       retriesMax: retriesMaxOf(table.dice),
     }),
   ],
-  bare: [1, ({ dice }) => ({ code: dice.of(10, 11, 14, 15, 29, 30, 35, 36, 37, 38, 310, 370, 9_999) })],
+  // A failed send-back of a Go client gets no answer, because that client takes every answer for a success.
+  bare: [1, ({ dice }) => ({ code: dice.of(10, 11, 14, 15, 29, 30, 35, 37, 38, 310, 370, 9_999) })],
 };
 
 function heldOf({ dice, side }: Table) {

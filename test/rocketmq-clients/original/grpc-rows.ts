@@ -44,6 +44,7 @@ export const GRPC_ROWS = {
     covers: (found) => {
       const { step, original, quire } = found;
       if (!isCode(found)) return false;
+      if (step.kind === "grpcSend" && original === 41_302 && [40_004, 40_009].includes(Number(quire))) return true;
       if (step.kind === "probe" && step.batchSize === 0) return quire === 40_000;
       if (step.kind === "probe" && step.topic !== "main" && original === 40_002) return quire === 40_011;
       if (step.kind === "grpcSend" && step.topic === "missing") return original !== OK && quire === 40_402;

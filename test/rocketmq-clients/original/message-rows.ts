@@ -64,11 +64,12 @@ export const MESSAGE_ROWS = {
     area: "Properties",
     inQuire:
       "Messages lack `WAIT` and the properties of RocketMQ's own bookkeeping, such as `REAL_TOPIC`, `TIMER_OUT_MS` and " +
-      "`RECONSUME_TIME`. A relative timer arrives as `TIMER_DELIVER_MS`, and a delay of 0 as none.",
+      "`RECONSUME_TIME`. A relative timer arrives as `TIMER_DELIVER_MS`, and a delay of 0 as none. A dead letter keeps its `DELAY`.",
     reason: "Every send waits for its quorum, and no message passes through RocketMQ's system topics.",
     covers: (found) =>
       lacks(found, ...BOOKKEEPING, "TIMER_DELAY_MS", "TIMER_DELAY_SEC") ||
       (lacks(found, "DELAY") && ["0", "-1"].includes(String(found.original))) ||
+      (found.step.kind === "forward" && propertyOf(found) === "DELAY" && found.original === "0") ||
       (lacks(found, "PGROUP") && isFromGrpc(found)) ||
       (adds(found, "TIMER_DELIVER_MS") && isRelative(found)) ||
       (adds(found, "TIMER_DELIVER_MS") && at(found.parents.original, "RETRY_TOPIC") !== undefined) ||
@@ -216,6 +217,7 @@ function isIgnoredByOriginal(found: Found): boolean {
   if (step.kind !== "pull" || step.filterIn !== "pull") return false;
   if (MALFORMED.includes(filterOf(found))) return field === "code" && found.quire === 23;
   const selects = OWN_SYNTAX.get(filterOf(found));
+  if (selects !== undefined && field === "code") return found.original === 20 && found.quire === 0;
   const all = at(answers.original, "toEnd");
   if (selects === undefined || field !== "toEnd" || !Array.isArray(all)) return false;
   const selected = all.filter(({ properties }) => selects(properties));

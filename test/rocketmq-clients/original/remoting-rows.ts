@@ -54,6 +54,7 @@ export const REMOTING_ROWS = {
       if (step.kind === "send" && step.delay?.when === "garbage") return original !== 0 && quire === 13;
       if (step.kind === "send" && step.delay?.when === "beyond" && are(found, 29, 13))
         return step.delay.property !== "DELAY" && step.queueId > 0;
+      if (step.kind === "updateOffset" && step.offset < 0) return are(found, 17, 29);
       // Oversized properties are reported before a bad name or queue.
       if (step.kind === "send" && step.message.padding === 32_768) return are(found, 29, 13) || are(found, 17, 13);
       return quire === 29 && (step.kind === "bare" || hasBadName(found));

@@ -229,7 +229,8 @@ export const REMOTING_SENDS: Players<SendKind> = {
       return arrivals(side, { topics: ["main"], count }, (all) => ({ ...sendView(answer, all), ...view }));
     }),
 
-  bare: ({ sides }, { client, code }) => onBoth(sides, async (side) => frameView(await side.ask(client, code))),
+  bare: ({ sides }, { client, code }) =>
+    onBoth(sides, (side) => side.ask(client, code).then(frameView, (error: Error) => ({ silence: error.message }))),
 };
 
 function pushedView(side: Side, pushed: RawFrame, replier: number) {

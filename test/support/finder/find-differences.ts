@@ -13,7 +13,7 @@ const FINDINGS_MAX = 25;
 const MISMATCHES_SHOWN_MAX = 8;
 const PROGRESS_SEQUENCES = 100;
 /** After this time, the shortest sequence so far is reported. */
-const SHRINK_MS_MAX = 300_000;
+const SHRINK_MS_MAX = 180_000;
 
 export interface Search {
   /** Seeds and ranges, such as `7,100-199`. */

@@ -26,6 +26,23 @@ interface Row extends Difference<Operation> {
 /** The rows of the manual's list that are about messaging. */
 export const MESSAGING_ROWS: readonly Row[] = [
   {
+    area: "Prefetch",
+    inQuire: "A message of a cancelled consumer gives no room to a new consumer with the same tag when it is settled.",
+    reason: "RabbitMQ lets that consumer exceed its prefetch limit.",
+    excludes({ method, model, channel }) {
+      const { prefetch, held } = model.channel(channel);
+      return method.kind === "basic.consume" && prefetch > 0 && held.some(({ consumer }) => consumer !== undefined);
+    },
+  },
+  {
+    area: "Transactions",
+    inQuire: "A commit succeeds if a queue was deleted after the publish. RabbitMQ can close the connection with 506.",
+    reason: "The message would have been deleted with its queue.",
+    covers: ({ step, field, original, quire }) =>
+      step.method.kind === "tx.commit" && field.endsWith(".replyCode") && original === 506 && quire === undefined,
+    diverges: true,
+  },
+  {
     area: "Queue types",
     inQuire:
       "Each of the types classic and quorum has the features of the other. A quorum queue serves exclusive " +
@@ -127,6 +144,10 @@ export const MESSAGING_ROWS: readonly Row[] = [
 const UNDETERMINED: Readonly<Record<string, (operation: Case) => boolean>> = {
   "The channels of a closing connection end in any order, so one can get the messages that another returns.": (each) =>
     each.takes && queuesInUse(each, (other) => other !== each.channel).includes(nameOf(each)),
+  "The messages of one nack return consumer by consumer, in any order.": ({ method, model, channel }) =>
+    method.kind === "basic.nack" &&
+    method.multiple &&
+    new Set(model.channel(channel).held.map(({ consumer }) => consumer)).size > 1,
   "The dead letters of two queues reach a third one in any order.": (each) =>
     each.takes && each.isChained && queuesInUse(each, () => true).some((name) => name !== nameOf(each)),
 };

@@ -17,6 +17,8 @@ interface Held {
   readonly tag: number;
   readonly queue: string;
   /** Whether an open transaction has settled it. */
+  /** Identifies the consumer. Undefined for a get. */
+  readonly consumer: object | undefined;
   isSettled: boolean;
 }
 
@@ -69,7 +71,8 @@ export class Model {
       const source = each.kind === "basic.get-ok" && method.kind === "basic.get" ? method : channel.consumer;
       if (each.kind === "basic.cancel") channel.consumer = undefined;
       if ((each.kind === "basic.deliver" || each.kind === "basic.get-ok") && source?.noAck === false) {
-        channel.held.push({ tag: each.deliveryTag, queue: source.queue, isSettled: false });
+        const consumer = each.kind === "basic.deliver" ? source : undefined;
+        channel.held.push({ tag: each.deliveryTag, queue: source.queue, consumer, isSettled: false });
       }
     }
     for (const objects of [this.queues, this.exchanges])
