@@ -130,4 +130,11 @@ export const GROUP_DIFFERENCES: readonly Difference<Step>[] = [
     covers: codes("OffsetCommit", ["NONE"], ["STALE_MEMBER_EPOCH"]),
     diverges: true,
   },
+  {
+    area: "Groups",
+    inQuire: "A join without protocols gets INCONSISTENT_GROUP_PROTOCOL, also if its member is unknown.",
+    reason: "Each of the errors is true.",
+    covers: codes("JoinGroup", ["UNKNOWN_MEMBER_ID"], ["INCONSISTENT_GROUP_PROTOCOL"]),
+    diverges: true,
+  },
 ];

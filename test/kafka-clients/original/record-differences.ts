@@ -210,4 +210,9 @@ export const RECORD_DIFFERENCES: readonly Difference<Step>[] = [
     covers: inStep(/"plus":1/, codes("InitProducerId", ["NONE"], ["PRODUCER_FENCED"])),
     diverges: true,
   },
+  {
+    area: "Transactions",
+    inQuire: "A repeated InitProducerId with the previous epoch leaves an open transaction alone. Kafka aborts it.",
+    reason: "Only a delayed copy of the request can have that epoch.",
+  },
 ];

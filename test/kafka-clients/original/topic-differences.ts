@@ -181,7 +181,6 @@ export const TOPIC_DIFFERENCES: readonly Difference<Step>[] = [
       codes("DeleteTopics", ["UNKNOWN_TOPIC_OR_PARTITION"], ["TOPIC_AUTHORIZATION_FAILED"]),
       field("OffsetCommit", "errorCode", isPositive, ErrorCode.OFFSET_METADATA_TOO_LARGE),
       codes("Produce", ["INVALID_PRODUCER_EPOCH", "MESSAGE_TOO_LARGE"], ["INVALID_RECORD"]),
-      codes("JoinGroup", ["UNKNOWN_MEMBER_ID"], ["INCONSISTENT_GROUP_PROTOCOL"]),
       codes("CreateTopics", ["INVALID_TOPIC_EXCEPTION"], ["INVALID_CONFIG"]),
       codes("Produce", ["INVALID_RECORD"], ["OUT_OF_ORDER_SEQUENCE_NUMBER"]),
       inStep(/"other":true/, field("\\w+", "\\w*[eE]rrorCode", isPositive, ErrorCode.NOT_COORDINATOR)),

@@ -72,7 +72,9 @@ export function transactionSteps(d: Drawer): Step[] {
     const producer = any();
     const { producerId, producerEpoch } = producer.ids();
     const odd = [{ transactionTimeoutMs: dice.of(0, 900_000, 900_001) }, { transactionalId: "" }, { producerId }];
-    return producer.init(d.mostly<object>(2, {}, { producerId, producerEpoch }, { producerId, producerEpoch }, ...odd));
+    // The previous epoch is a listed difference that shows only in later steps.
+    const own = producerEpoch.plus === -1 ? {} : { producerId, producerEpoch };
+    return producer.init(d.mostly<object>(2, {}, own, own, ...odd));
   };
   const fetchOffsets = (): Step => {
     const topics = [{ name: TOPIC, partitionIndexes: [0, 1] }];
