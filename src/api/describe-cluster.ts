@@ -11,6 +11,7 @@ import { scanPartitions } from "../core/cluster/all-topics.js";
 import type { Amount, IncompleteReplica, Quorums } from "../core/cluster/completeness.js";
 import type { Completeness } from "../core/cluster/completeness-survey.js";
 import { machineOf } from "../core/cluster/failure-domains.js";
+import { shownLeader } from "../core/cluster/shown-leader.js";
 import type { ClusterView, TopicInfo } from "../core/cluster/view.js";
 import type {
   BrokerDescriptionMessage,
@@ -42,7 +43,7 @@ export function* describeCluster(
     if (!isInternalTopic(name)) partitions += 1;
     if (partition.move !== undefined) moving += 1;
     for (const { nodeId } of partition.replicas) replicas.set(nodeId, (replicas.get(nodeId) ?? 0) + 1);
-    const leader = view.leader(partition.replicaSetId);
+    const leader = shownLeader(view, partition.replicaSetId);
     highestId = Math.max(highestId, partition.replicaSetId);
     if (leader === undefined) leaderless.push(partition.replicaSetId);
     else leaders.set(leader.nodeId, (leaders.get(leader.nodeId) ?? 0) + 1);

@@ -3,6 +3,7 @@ import type { Logger } from "../base/ports.js";
 import type { ClusterCompatibility } from "../base/settings/compatibility.js";
 import type { DiskLimits } from "../core/cluster/balance/disk-limits.js";
 import type { CompletenessSurvey } from "../core/cluster/completeness-survey.js";
+import { shownLeader } from "../core/cluster/shown-leader.js";
 import type { ClusterView, PartitionLeader, TopicPartition } from "../core/cluster/view.js";
 import { answerOf } from "../server/listener/grpc/answer-of.js";
 import type { CallLimits } from "../server/listener/grpc/limit-calls.js";
@@ -70,7 +71,7 @@ export const leaderMessage = (
  */
 export function leaderOf(view: ClusterView, at: TopicPartition): PartitionLeaderMessage {
   const partition = view.partition(at);
-  const leader = partition === undefined ? undefined : view.leader(partition.replicaSetId);
+  const leader = partition === undefined ? undefined : shownLeader(view, partition.replicaSetId);
   return leader === undefined ? { nodeId: 0, address: "", term: 0, topicId: "" } : leaderMessage(view, leader, at);
 }
 

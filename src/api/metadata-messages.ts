@@ -1,6 +1,7 @@
 /** Converts the cluster view to messages. */
 
 import { limits } from "../base/limits.js";
+import { shownLeader } from "../core/cluster/shown-leader.js";
 import type { ClusterView, PartitionInfo, TopicInfo } from "../core/cluster/view.js";
 import type {
   BrokerMetadataMessage,
@@ -33,7 +34,7 @@ export const partitionMetadata = (
   view: ClusterView,
   partition: PartitionInfo,
 ): PartitionMetadataMessage & Init<PartitionMessage> => {
-  const leader = view.leader(partition.replicaSetId);
+  const leader = shownLeader(view, partition.replicaSetId);
   return {
     partition: partition.partition,
     leaderNodeId: leader?.nodeId ?? 0,

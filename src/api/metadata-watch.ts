@@ -90,7 +90,7 @@ export class MetadataWatch implements StreamHandler {
     const { view } = this.#edge;
     const assignments = this.#selection === undefined ? [] : (view.topic(name)?.assignments ?? []);
     for (const { replicaSetId } of partitions?.flatMap((at) => assignments[at] ?? []) ?? assignments)
-      view.seekLeader(replicaSetId);
+      if (view.standIn?.(replicaSetId) === undefined) view.seekLeader(replicaSetId);
   }
 
   /** Sends a new snapshot. */

@@ -1,8 +1,10 @@
 /** Converts statistics to messages. */
+
 import type { Connectivity } from "../base/cluster/broken-links.js";
 import { brokerStateNumber } from "../base/cluster/broker-state.js";
 import { diskHealthNumber } from "../base/cluster/disk-health.js";
 import type { ReplicaSetId } from "../base/ids.js";
+import { shownLeader } from "../core/cluster/shown-leader.js";
 import type { ClusterView, PartitionInfo } from "../core/cluster/view.js";
 import type { PartitionReport } from "../core/links/broker-report.js";
 import type { DisplayNames } from "../server/statistics/display-names.js";
@@ -99,7 +101,7 @@ export function partitionMessage(
   const down = nodeIds.filter((nodeId) => !view.isAlive(nodeId));
   const known = {
     partition: info.partition,
-    leaderNodeId: view.leader(info.replicaSetId)?.nodeId ?? 0,
+    leaderNodeId: shownLeader(view, info.replicaSetId)?.nodeId ?? 0,
     replicaNodeIds: nodeIds,
     targetNodeIds: info.move?.target ?? [],
     incompleteNodeIds: nodeIds.filter((nodeId) => down.includes(nodeId) || report?.incompleteNodeIds.includes(nodeId)),

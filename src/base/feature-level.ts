@@ -370,6 +370,8 @@ const table = {
   },
   /** Brokers can ask each other for the connection of a RocketMQ request, and pass its reply on. */
   remotingReplies: { level: 11, adds: ["RocketMQ", "replies to requests that have arrived at another broker"] },
+  /** Idle replicas are closed, keep a row in their record, and are announced to the other brokers. */
+  parking: { level: 11, adds: ["Operations", "parked partitions"] },
   /** The cluster stores the release whose defaults it uses. */
   compatibility: {
     level: 11,

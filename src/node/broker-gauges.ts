@@ -19,7 +19,12 @@ export function addBrokerGauges(
   { metrics, ports, disk }: BrokerContext,
   { view, replicas, network, dataPlane, clientServer }: BrokerGaugesParts,
 ): void {
-  const survey = new ReplicationSurvey({ view, replicas: () => replicas.all(), clock: ports.clock });
+  const survey = new ReplicationSurvey({
+    view,
+    replicas: () => replicas.all(),
+    parked: replicas.parked,
+    clock: ports.clock,
+  });
   const counts = [
     ["quire_partitions_led", (state: ReplicationState) => state.led],
     ["quire_replicas", (state: ReplicationState) => state.replicas],

@@ -39,6 +39,7 @@ import { createClientGuards } from "./create-client-guards.js";
 import { createClientServer } from "./create-client-server.js";
 import { createControlPlane } from "./create-control-plane.js";
 import { createDataPlane } from "./create-data-plane.js";
+import { createParking } from "./create-parking.js";
 import { createPeerNetwork } from "./create-peer-network.js";
 import { createReplicaManager, type ReplicaManagerObserver } from "./create-replica-manager.js";
 import { createRequestRouting } from "./create-request-routing.js";
@@ -50,6 +51,7 @@ import { followBrokers } from "./follow-brokers.js";
 import { handOverAll } from "./hand-over.js";
 import { Listeners } from "./listeners.js";
 import { addMoveGauges, addRebuildGauges } from "./move-gauges.js";
+import { addPartitionGauges } from "./partition-gauges.js";
 import { raiseDataFormat } from "./raise-data-format.js";
 import { recordCodec } from "./record-codec.js";
 import { RollbackGuard } from "./rollback-guard.js";
@@ -117,7 +119,10 @@ function createParts(
     clock,
     random: ports.random,
   });
-  const ownLeaderships = new OwnLeaderships(clock, (changes) => network.announceLeaderships(changes));
+  const ownLeaderships = new OwnLeaderships(clock, (changes) => {
+    network.announceLeaderships(changes);
+    view.onLeaderships(self.nodeId, changes, false);
+  });
   const tiers: LocalTiers | undefined = createTiers(context, { view, metadata, replicas: () => replicas });
   const replicas = createReplicaManager(context, {
     metadata,
@@ -171,7 +176,11 @@ function createParts(
     relayStreams,
     protocols: () => protocols.all,
   });
-  const verification = createVerification(context, { replicas, routing });
+  const verification = createVerification(context, {
+    replicas,
+    routing,
+    unpark: (id) => controlPlane.reconciler.unpark(id),
+  });
   const statistics = createStatistics(context, {
     verification,
     lostRecords: rollback.lostRecords,
@@ -184,6 +193,18 @@ function createParts(
     absences: controlPlane.absences,
     protocols: () => protocols.all,
     clientServer: () => clientServer,
+  });
+  const { reconciler } = controlPlane;
+  const { lags } = statistics;
+  const parking = createParking(context, {
+    view,
+    metadata,
+    replicas,
+    ownLeaderships,
+    reconciler,
+    dataPlane,
+    routing,
+    lags,
   });
   const protocols: RunningProtocols = startProtocols(context, installed, {
     routing,
@@ -223,6 +244,7 @@ function createParts(
     guards,
     clientServer,
     rollback,
+    parking,
     hasRoomAt,
   };
 }
@@ -292,11 +314,15 @@ export class BrokerNode {
     // Cluster time is computed from the clocks of the brokers. Before the replica of the cluster metadata has started,
     // the network knows only the founders.
     disk.time.start(network);
-    await rollback.afterWitnesses(() => replicas.whileOpening(() => controlPlane.reconciler.start()));
+    await rollback.afterWitnesses(async () => {
+      await this.parts.parking.load();
+      await replicas.whileOpening(() => controlPlane.reconciler.start());
+    });
     this.#context.heldPorts.release(this.#context.listen);
     await clientServer.start();
     await this.#listeners.start(this.#context, this.parts);
     this.#backgroundJobs = new BackgroundJobs(this.#context, this.parts);
+    this.parts.parking.start();
     this.parts.tiers?.start();
     this.parts.verification.job.start();
     const addresses = {
@@ -328,6 +354,7 @@ export class BrokerNode {
       () => peerStreams.close(),
       () => tunnelStreams.close(),
       () => this.parts.relayStreams.close(),
+      () => this.parts.parking.stop(),
       () => controlPlane.reconciler.stop(),
       () => this.parts.linkMonitor.stop(),
       () => network.stop(),
@@ -362,36 +389,4 @@ function logCompatibility(view: ClusterView, own: string, logger: Logger): void 
       logger.info({ compatibility }, "using the defaults of an earlier release; see quire cluster compatibility");
     else if (isChange) logger.info({ compatibility }, "using the defaults of this release");
   });
-}
-
-/** Registers the metrics that have one time series for each partition. */
-function addPartitionGauges(
-  metrics: Metrics,
-  { view, replicas }: { readonly view: ClusterView; readonly replicas: ReplicaManager },
-): void {
-  metrics.gauge("quire_partition_high_watermark", (report) =>
-    scan(replicas.all(), (replica) => {
-      const labels = replica.serving ? labelsOf(view, replica) : undefined;
-      if (labels !== undefined) report(replica.highWatermark, labels);
-    }),
-  );
-  metrics.gauge("quire_partition_log_bytes", (report) =>
-    scan(replicas.all(), (replica) => {
-      const labels = labelsOf(view, replica);
-      if (labels !== undefined) report(replica.log.bytes, labels);
-    }),
-  );
-}
-
-/**
- * Returns the labels for the metrics of a replica. Undefined for the cluster metadata, internal topics, and deleted
- * partitions.
- */
-function labelsOf(
-  view: ClusterView,
-  { replicaSetId }: Replica,
-): { readonly topic: string; readonly partition: string } | undefined {
-  const at = view.partitionOf(replicaSetId);
-  if (at === undefined || isInternalTopic(at.topic.name)) return undefined;
-  return { topic: at.topic.name, partition: String(at.partition.partition) };
 }

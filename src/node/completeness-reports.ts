@@ -51,10 +51,12 @@ export class CompletenessReports {
     return runSliced(this.#lane, reportCompleteness({ host, targetOf: (id) => machine.state.targetOf(id) }, ids));
   }
 
-  /** Returns the number of open replicas of a broker, which may be this one. */
+  /** Returns the number of open or parked replicas of a broker, which may be this one. */
   async countOpen(broker: NodeId): Promise<number> {
     const { view, host } = this.#options;
-    return broker === view.self ? [...host.all()].length : (await this.#ask(broker, [])).own.length;
+    return broker === view.self
+      ? [...host.all()].length + (host.parked?.size ?? 0)
+      : (await this.#ask(broker, [])).own.length;
   }
 
   async #ask(from: NodeId, ids: readonly ReplicaSetId[]): Promise<CompletenessReport> {

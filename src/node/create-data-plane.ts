@@ -28,6 +28,7 @@ export function createDataPlane(
   return new LocalDataPlane({
     view,
     replicaOf: (id) => replicas.get(id),
+    parked: replicas.parked,
     onCommitted: (bytes, tookMs) => replicas.committed(bytes, tookMs),
     clock: ports.clock,
     scheduler,

@@ -93,7 +93,6 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
     staysClosed: (id) => id === METADATA_REPLICA_SET && context.startAgain(),
   };
   const replicas = new LocalReplicaManager(observer?.decorate(options) ?? options);
-  parts.view.onLeaderSought((id) => replicas.seekLeader(id));
   observer?.created(replicas);
   return replicas;
 }

@@ -55,6 +55,7 @@ interface StatisticsParts {
 export interface BrokerStatistics {
   /** Reports the statistics of this broker. */
   readonly own: BrokerReporter;
+  readonly lags: GroupLags;
   readonly cluster: Statistics;
   readonly oneWayPeers: () => readonly NodeId[];
   /** Answers other brokers. */
@@ -99,12 +100,14 @@ export function createStatistics(
   const { lacksTls, lacksLogins } = exposureOf(config);
   const rows = new RowFeed(clock, ports.random);
   const oneWayPeers = (): NodeId[] => network.oneWayPeers();
+  const { leaderships } = dataPlane;
+  const lags = new GroupLags({ replicas: all, parked: replicas.parked, view, groups: view, leaderships, clock, lane });
   const own = new BrokerReporter({
     rows,
     view,
     replicas,
     rates: new TrafficRates({ counters: dataPlane.traffic, view, clock }),
-    lags: new GroupLags({ replicas: all, view, groups: view, leaderships: dataPlane.leaderships, clock, lane }),
+    lags,
     queues: new QueueMeter({ queues: () => dataPlane.queues.all, count: reportOf, rows, clock, lane }),
     heldSchedules: () => dataPlane.queues.heldSchedules,
     stuckClients: () => routing.stuckClients?.list() ?? [],
@@ -187,7 +190,7 @@ export function createStatistics(
       clock,
       lane,
     });
-  return { own, cluster, oneWayPeers, forPeers, resources, startRecorder };
+  return { own, lags, cluster, oneWayPeers, forPeers, resources, startRecorder };
 }
 
 /** Also registers the metrics of the cache. */

@@ -1,4 +1,5 @@
 import type { DamagedFile } from "../base/cluster/verification-status.js";
+import type { ReplicaSetId } from "../base/ids.js";
 import type { ClusterView } from "../core/cluster/view.js";
 import type { BrokerReport } from "../core/links/broker-report.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
@@ -18,13 +19,26 @@ export interface Verification {
   readonly report: () => Pick<BrokerReport, "verification" | "damagedFiles">;
 }
 
+interface VerificationParts {
+  readonly replicas: LocalReplicaManager;
+  readonly routing: Routing;
+  readonly unpark: (id: ReplicaSetId) => Promise<void>;
+}
+
 /** Creates the job that reads all stored data in a slow cycle, with its requests between brokers and its metrics. */
 export function createVerification(
   { config, disk, ports, scheduler, metrics, logger }: BrokerContext,
-  { replicas, routing }: { readonly replicas: LocalReplicaManager; readonly routing: Routing },
+  { replicas, routing, unpark }: VerificationParts,
 ): Verification {
   const job = new VerificationJob({
     replicas,
+    async unpark(id) {
+      const row = replicas.parked.get(id);
+      if (row === undefined) return true;
+      if (disk.logs.isSmall(row)) return false;
+      await unpark(id);
+      return true;
+    },
     store: disk.folder.store,
     copies: new EntryCopies(routing, replicas),
     hasRoom: () => disk.space.room === "enough",

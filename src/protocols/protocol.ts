@@ -35,7 +35,7 @@ export interface Host {
   /** The release of Quire. */
   readonly release: string;
   readonly routing: Routing;
-  readonly replicas: Pick<ReplicaManager, "get">;
+  readonly replicas: Pick<ReplicaManager, "get" | "parked">;
   readonly records: RecordCodec;
   /** For the parts that the protocol adds to `routing.dataPlane.parts`. */
   readonly leaderServices: LeaderServices;

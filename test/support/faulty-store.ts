@@ -43,6 +43,10 @@ export class FaultyStore implements ReplicaStore {
     return this.#write(() => this.disk.createReplica(record, initial));
   }
 
+  saveReplica(record: ReplicaRecord): Promise<void> {
+    return this.#write(() => this.disk.saveReplica(record));
+  }
+
   removeReplica(id: ReplicaSetId): Promise<void> {
     return this.#write(() => this.disk.removeReplica(id));
   }

@@ -5,19 +5,23 @@ import type { PageChange, ReplicaRecord, ReplicaStore, Snapshot } from "../../sr
 
 /** The replica store in memory. It outlives the replicas of a test, as a disk does. */
 export class MemoryStore implements ReplicaStore {
-  readonly #records = new Map<ReplicaSetId, ReplicaId>();
+  readonly #records = new Map<ReplicaSetId, ReplicaRecord>();
   readonly #hardStates = new Map<ReplicaSetId, HardState>();
   readonly #snapshots = new Map<ReplicaSetId, Snapshot[]>();
   readonly #pages = new Map<string, Buffer[]>();
   readonly #values = new Map<string, Buffer>();
 
   async replicas(): Promise<readonly ReplicaRecord[]> {
-    return [...this.#records].map(([replicaSetId, replicaId]) => ({ replicaSetId, replicaId }));
+    return [...this.#records.values()];
   }
 
   async createReplica({ replicaSetId, replicaId }: ReplicaRecord, initial: Snapshot): Promise<void> {
-    this.#records.set(replicaSetId, replicaId);
+    this.#records.set(replicaSetId, { replicaSetId, replicaId });
     this.#snapshots.set(replicaSetId, [initial]);
+  }
+
+  async saveReplica(record: ReplicaRecord): Promise<void> {
+    this.#records.set(record.replicaSetId, record);
   }
 
   async removeReplica(id: ReplicaSetId): Promise<void> {

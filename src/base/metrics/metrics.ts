@@ -45,6 +45,16 @@ export const coreMetrics = {
     labels: [],
     help: "Elections won by replicas of this broker, including those of the cluster metadata.",
   },
+  quire_replicas_parked: {
+    type: "gauge",
+    labels: [],
+    help: "Replicas of this broker that are closed because their partitions are idle.",
+  },
+  quire_replicas_parked_total: {
+    type: "counter",
+    labels: [],
+    help: "Replicas that this broker has parked. If it keeps rising, raise parking.openReplicasMax or parking.idleMs.",
+  },
   quire_replicas_failed_total: {
     type: "counter",
     labels: [],

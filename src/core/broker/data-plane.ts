@@ -3,7 +3,7 @@ import { type NodeId, type Offset, type ReplicaSetId, type Term, offset as toOff
 import { type Metrics, noOpMetrics } from "../../base/ports.js";
 import type { Scheduler } from "../../base/scheduler/scheduler.js";
 import type { TopicPartition } from "../cluster/view.js";
-import type { Replica } from "../replica/replica-ports.js";
+import type { ParkedRows, Replica } from "../replica/replica-ports.js";
 import type { SegmentInfo } from "../storage/log.js";
 import { LocalBackup } from "./backup/local-backup.js";
 import { ChunkCache } from "./compaction/chunk-cache.js";
@@ -63,6 +63,7 @@ import { AppendTimes } from "./write/append-times.js";
 import { checkRoom } from "./write/check-room.js";
 import { IdQuestions } from "./write/id-questions.js";
 import { InflightBytes } from "./write/inflight-bytes.js";
+import { ParkedBatches } from "./write/parked-batches.js";
 import type { ProduceAdmission } from "./write/produce-admission.js";
 import { produceInTransaction } from "./write/produce-in-transaction.js";
 import type { ProduceOptions } from "./write/produce-options.js";
@@ -71,6 +72,7 @@ export interface DataPlaneOptions extends ModuleServices, QueueOptions, Transact
   readonly scheduler: Scheduler;
   readonly queuePolicies: LocalQueuesOptions["queuePolicies"];
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
+  readonly parked?: ParkedRows;
   /**
    * Returns whether this broker's disk has room for this many more bytes, and reserves them if so. Called for every new
    * batch, so it must be cheap.
@@ -113,6 +115,7 @@ export class LocalDataPlane implements DataPlane {
   readonly #produce: ProduceOptions;
   readonly #appendTimes: AppendTimes;
   readonly #idQuestions: IdQuestions;
+  readonly #parkedBatches: ParkedBatches;
   readonly #fetch: FetchOptions;
   readonly #readCopy: ReadCopyOptions;
   readonly #writeCopy: WriteCopyOptions;
@@ -233,6 +236,7 @@ export class LocalDataPlane implements DataPlane {
         fetch({ ...uncounted, traffic: new TrafficCounters() }, request, new AbortController().signal),
     });
     this.#idQuestions = new IdQuestions(this.#produce, this.#appendTimes);
+    this.#parkedBatches = new ParkedBatches({ view, clock, inflight: this.#inflight });
     this.services = {
       ...options,
       ...shared,
@@ -260,7 +264,13 @@ export class LocalDataPlane implements DataPlane {
   }
 
   produce(request: ProduceRequest, done: (outcome: ProduceResult | Error) => void): Term | undefined {
-    return this.#idQuestions.produce(request, done);
+    if (!this.#parkedBatches.mayHold) return this.#idQuestions.produce(request, done);
+    return this.#parkedBatches.produce(request, done, () => this.#idQuestions.produce(request, done));
+  }
+
+  /** Whether a reader waits for the records of a partition. */
+  isWatched(id: ReplicaSetId): boolean {
+    return this.#watch.has(id);
   }
 
   produceInTransaction(

@@ -120,7 +120,10 @@ const isFullyReported = (nodeIds: readonly NodeId[], { reports, isAlive }: Evide
  * reports do not prove which replica is the newest leader.
  */
 function goalOf(replicaSetId: ReplicaSetId, replicas: readonly Reported[], goals: Goals): Goal | undefined {
-  const leader = replicas.find(({ replica }) => isNewest(replica, replicas))?.replica;
+  // A leader may have gone on since its followers were parked.
+  const [leader] = replicas
+    .flatMap(({ replica }) => (isNewest(replica, replicas) ? replica : []))
+    .sort((a, b) => (b.leading?.committed ?? 0) - (a.leading?.committed ?? 0));
   if (leader?.leading === undefined) return undefined;
   const { term, leading } = leader;
   const known = goals.get(replicaSetId);

@@ -22,7 +22,7 @@ import {
   type Term,
 } from "../../base/ids.js";
 import { type Sliced, scan } from "../../base/scheduler/sliced.js";
-import type { Replica, ReplicaManager } from "../replica/replica-ports.js";
+import type { ParkedReplica, Replica, ReplicaManager } from "../replica/replica-ports.js";
 import type { TargetConfiguration } from "./metadata/metadata-state.js";
 
 /** An estimated number of records and their size. */
@@ -71,7 +71,7 @@ export interface OwnReplica {
   readonly term: Term;
   /** The last log index up to which the replica's log on disk is known to equal the log of this term's leader. */
   readonly match: LogIndex;
-  /** Present if the replica is a leader that may serve clients, otherwise undefined. */
+  /** Present if the replica is a leader that may serve clients, or is parked. */
   readonly leading: Leading | undefined;
   /** `complete` if the broker knows of no problem, otherwise `failed` or `doubt`. */
   readonly condition: ReplicaCondition;
@@ -86,7 +86,7 @@ export interface CompletenessReport {
 }
 
 export interface ReportOptions {
-  readonly host: Pick<ReplicaManager, "get" | "all">;
+  readonly host: Pick<ReplicaManager, "get" | "all" | "parked">;
   readonly targetOf: (id: ReplicaSetId) => TargetConfiguration | undefined;
 }
 
@@ -96,8 +96,15 @@ export function* reportCompleteness(
   ids: readonly ReplicaSetId[],
 ): Sliced<CompletenessReport> {
   const report = { own: [] as OwnReplica[], lagging: [] as IncompleteReplica[] };
-  yield* scan(ids.length === 0 ? Array.from(host.all(), ({ replicaSetId }) => replicaSetId) : ids, (id) => {
+  const all = (): ReplicaSetId[] => [...host.all(), ...(host.parked?.all() ?? [])].map((each) => each.replicaSetId);
+  yield* scan(ids.length === 0 ? all() : ids, (id) => {
     // A replica may be removed or replaced between two slices.
+    const row = host.parked?.get(id);
+    const target = row && targetOf(id);
+    if (row !== undefined && target !== undefined) {
+      const own = parkedReplica(row, target);
+      report.own.push(ids.length === 0 ? own : { ...own, quorums: quorumsOf(target) });
+    }
     const replica = host.get(id);
     if (replica === undefined) return;
     const own = ownReplica(replica);
@@ -125,6 +132,14 @@ function ownReplica(replica: Replica): OwnReplica {
       : undefined,
     condition: failure !== undefined ? "failed" : isInDoubt ? "doubt" : "complete",
   };
+}
+
+/** All members had its whole log when it was parked, so it vouches for that term like a leader. */
+function parkedReplica({ replicaSetId, replicaId, parking }: ParkedReplica, target: TargetConfiguration): OwnReplica {
+  const { term, lastIndex } = parking;
+  const voters = target.voters.map((voter) => voter.replicaId);
+  const leading = { committed: lastIndex, voters, readQuorum: target.r };
+  return { replicaSetId, replicaId, term, match: lastIndex, leading, condition: "complete" };
 }
 
 const quorumsOf = ({ voters, w, r, incoming, basis = 0 }: Replica["configuration"]): OwnQuorums => ({

@@ -19,6 +19,7 @@ import type { StoredPartition } from "./metadata/partitions.js";
 import type { BrokerLoad } from "./metadata/replica-counts.js";
 import type { SectionField, SectionKey, TopicQueue } from "./metadata/section-key.js";
 import type { StoredTopic } from "./metadata/topics.js";
+import { ParkedTable } from "./parked-table.js";
 import type { BrokerInfo, ClusterView, Leadership, PartitionLeader, TopicPartition, ViewChange } from "./view.js";
 import { ViewWatchers } from "./view-watchers.js";
 
@@ -58,6 +59,7 @@ interface Link {
 export class LocalView implements ClusterView, GroupsView {
   readonly self: NodeId;
   readonly access: LocalAccess;
+  readonly parked = new ParkedTable();
   readonly #incarnation: string;
   readonly #machine: MetadataMachine;
   readonly #clock: Clock;
@@ -273,6 +275,14 @@ export class LocalView implements ClusterView, GroupsView {
     return this.#leaders.isServed(id) && this.leader(id) !== undefined;
   }
 
+  get hasParked(): boolean {
+    return !this.parked.isEmpty;
+  }
+
+  standIn(id: ReplicaSetId): PartitionLeader | undefined {
+    return this.parked.isEmpty || this.leader(id) !== undefined ? undefined : this.parked.standIn(this, id);
+  }
+
   seekLeader(id: ReplicaSetId): PartitionLeader | undefined {
     const leader = this.leader(id);
     if (leader === undefined) this.#leaderSought?.(id);
@@ -367,11 +377,14 @@ export class LocalView implements ClusterView, GroupsView {
    * leaderships of that broker.
    */
   onLeaderships(from: NodeId, list: readonly Leadership[], full: boolean): void {
-    // Deleted replica sets are ignored. Otherwise, their rows could stay in the table forever. Announcements of this
-    // broker itself are ignored too, because its leaderships are known from its replicas.
+    // Deleted replica sets are ignored. Otherwise, their rows could stay in the table forever. The leaderships of this
+    // broker itself are known from its replicas, until they are parked.
     const known = list.filter((line) => !this.#machine.state.isDeleted(line.replicaSetId));
-    const changed = from === this.self ? [] : this.#leaders.announced(from, known, full, this.#clock.monotonicMs());
+    const news = from === this.self ? known.filter(({ isParked }) => isParked) : known;
+    const changed = this.#leaders.announced(from, news, full && from !== this.self, this.#clock.monotonicMs());
     if (changed.length > 0) this.#leadersChanged(changed);
+    const parked = this.parked.announced(from, list, full);
+    if (parked.length > 0) this.#leadersChangedInTurns(parked);
   }
 
   onPeerUp(nodeId: NodeId, incarnation: string, featureLevel: number): void {
@@ -395,6 +408,7 @@ export class LocalView implements ClusterView, GroupsView {
     });
     // A sick broker waits for the others to confirm their health.
     if (!isChanged && this.diskHealthOf(this.self) === "healthy") return;
+    if (isChanged) this.#standInsChanged(nodeId);
     this.#watchers.notifySoon().concernsCluster = true;
     this.#version += 1;
   }
@@ -403,6 +417,7 @@ export class LocalView implements ClusterView, GroupsView {
   onLinkHealth(nodeId: NodeId, health: LinkHealth): void {
     if (health === (this.#linkHealths.get(nodeId) ?? "intact")) return;
     this.#linkHealths.set(nodeId, health);
+    this.#standInsChanged(nodeId);
     this.#watchers.notifySoon().concernsCluster = true;
     this.#version += 1;
   }
@@ -421,6 +436,8 @@ export class LocalView implements ClusterView, GroupsView {
     pending.all ||= all;
     pending.concernsCluster ||= all || brokers;
     if (all) this.#sortedTopics.reset();
+    // A broker may have been drained.
+    if (brokers) for (const { nodeId } of this.#metadata().brokers.all.values()) this.#standInsChanged(nodeId);
     this.#sortedBrokers = undefined;
     for (const name of topics) {
       pending.concerned.add(name);
@@ -452,14 +469,18 @@ export class LocalView implements ClusterView, GroupsView {
 
   #linkChanged(nodeId: NodeId): void {
     this.#watchers.notifySoon().concernsCluster = true;
-    this.#leadersChangedInTurns([...this.#leaders.ledBy(nodeId)]);
+    this.#leadersChangedInTurns([...this.#leaders.ledBy(nodeId), ...this.parked.of(nodeId)]);
+  }
+
+  #standInsChanged(nodeId: NodeId): void {
+    if (this.hasParked) this.#leadersChangedInTurns([...this.parked.of(nodeId)]);
   }
 
   /** Uses no lane, because clients wait for these changes, and the lane of replication is full of elections then. */
-  #leadersChangedInTurns(ids: ReplicaSetId[]): void {
-    const later = ids.splice(SETS_AT_ONCE);
-    this.#leadersChanged(ids);
-    if (later.length > 0) this.#clock.soon(() => this.#leadersChangedInTurns(later));
+  #leadersChangedInTurns(ids: readonly ReplicaSetId[], from = 0): void {
+    const next = from + SETS_AT_ONCE;
+    this.#leadersChanged(ids.slice(from, next));
+    if (next < ids.length) this.#clock.soon(() => this.#leadersChangedInTurns(ids, next));
   }
 
   #leadersChanged(ids: Iterable<ReplicaSetId>): void {

@@ -16,6 +16,8 @@ export class OwnLeaderships {
    * applies its log, and would never replace it.
    */
   readonly #elected = new Map<ReplicaSetId, Term>();
+  /** The replicas that were announced as parked. */
+  readonly #parked = new Map<ReplicaSetId, Term>();
   readonly #changes = new Map<ReplicaSetId, Leadership>();
 
   constructor(clock: Clock, announce: (changes: readonly Leadership[]) => void) {
@@ -42,6 +44,7 @@ export class OwnLeaderships {
     if (isElected && !serving) this.#elected.set(replicaSetId, term);
     if (!leads || before === term) return;
     this.#elected.delete(replicaSetId);
+    this.#parked.delete(replicaSetId);
     this.#led.set(replicaSetId, term);
     this.#announceSoon({ replicaSetId, term, leads: true });
   }
@@ -51,7 +54,21 @@ export class OwnLeaderships {
     const term = this.#led.get(replicaSetId) ?? this.#elected.get(replicaSetId);
     if (term === undefined) return;
     this.#elected.delete(replicaSetId);
+    this.#parked.delete(replicaSetId);
     this.#led.delete(replicaSetId);
+    this.#announceSoon({ replicaSetId, term, leads: false });
+  }
+
+  parked(replicaSetId: ReplicaSetId, term: Term): void {
+    this.#parked.set(replicaSetId, term);
+    this.#announceSoon({ replicaSetId, term, leads: false, isParked: true });
+  }
+
+  /** Withdraws the announcement of `parked`, unless a later one has replaced it. */
+  unparked(replicaSetId: ReplicaSetId): void {
+    const term = this.#parked.get(replicaSetId);
+    if (term === undefined) return;
+    this.#parked.delete(replicaSetId);
     this.#announceSoon({ replicaSetId, term, leads: false });
   }
 

@@ -149,8 +149,10 @@ export class Reconciler {
     }
     this.#knowsDisk = true;
     this.#unwatch = this.#options.machine.watch((change) => this.#metadataChanged(change));
-    const ids = this.#busyFirst([...this.#stored.keys()]);
-    const resumes = Math.min(STARTS_MAX, Math.max(RESUMES_MIN, Math.ceil(this.#stored.size / REPLICAS_PER_RESUME)));
+    this.#options.host.parked?.watch((id) => this.#settings.delete(id));
+    const unparked = [...this.#stored.keys()].filter((id) => !this.#isParked(id));
+    const resumes = Math.min(STARTS_MAX, Math.max(RESUMES_MIN, Math.ceil(unparked.length / REPLICAS_PER_RESUME)));
+    const ids = this.#busyFirst(unparked);
     await Promise.all(Array.from({ length: resumes }, () => this.#resume(ids)));
     this.#metadataChanged({ all: true, brokers: true, replicaSets: [], topics: [], groups: [] });
   }
@@ -171,6 +173,16 @@ export class Reconciler {
     await removal;
     this.#discarded.delete(id);
     this.#removed(id);
+  }
+
+  /** Opens a parked replica. After a failure, it is started again like any replica that does not run. */
+  async unpark(id: ReplicaSetId): Promise<void> {
+    const row = this.#options.host.parked?.get(id);
+    if (row === undefined || this.#removals.has(id) || this.#discarded.has(id)) return;
+    if (this.#options.isHeld?.(id) === true || this.#stored.get(id) !== row.replicaId) return;
+    await this.#start(id, row.replicaId).catch((error: unknown) => this.#failed(id, error));
+    // The metadata may have changed during the opening.
+    this.#replicas.add(id);
   }
 
   async stop(): Promise<void> {
@@ -222,6 +234,7 @@ export class Reconciler {
     this.#scans += 1;
     const visit = (id: ReplicaSetId): void => {
       if (id === METADATA_REPLICA_SET) this.#configurations.add(id, ids);
+      else if (this.#staysParked(id)) return;
       else if (this.#stored.has(id) || this.#assignedReplica(id) !== undefined) this.#replicas.add(id, ids);
     };
     void this.#options.scheduler.replication.each(ids, visit).then(() => {
@@ -259,7 +272,7 @@ export class Reconciler {
     const action = planReplica({
       assigned,
       stored: this.#stored.get(id),
-      running,
+      running: running || this.#isParked(id),
       deleted: this.#isObsolete(id),
       fresh: this.#isFresh(),
     });
@@ -278,6 +291,15 @@ export class Reconciler {
     }
     if (host.get(id)?.role === "leader") this.#configurations.add(id);
     return "done";
+  }
+
+  #staysParked(id: ReplicaSetId): boolean {
+    const row = this.#options.host.parked?.get(id);
+    return row !== undefined && row.replicaId === this.#assignedReplica(id) && !this.#isObsolete(id);
+  }
+
+  #isParked(id: ReplicaSetId): boolean {
+    return this.#options.host.parked?.get(id) !== undefined;
   }
 
   #removed(id: ReplicaSetId): void {

@@ -1,9 +1,10 @@
 import { type LogIndex, METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
 import { type Sliced, scan } from "../../base/scheduler/sliced.js";
-import type { Replica } from "../replica/replica-ports.js";
+import type { ParkedRows, Replica } from "../replica/replica-ports.js";
 import { allTopics } from "./all-topics.js";
 import { type Amount, copiedAfter, estimateAfter } from "./completeness.js";
+import { shownLeader, standsIn } from "./shown-leader.js";
 import type { ClusterView } from "./view.js";
 
 export interface ReplicationState {
@@ -20,7 +21,8 @@ export interface ReplicationState {
 }
 
 interface SurveyOptions {
-  readonly view: Pick<ClusterView, "isAlive" | "topics" | "topic" | "leader" | "partitionOf">;
+  readonly view: Pick<ClusterView, "self" | "isAlive" | "topics" | "topic" | "leader" | "standIn" | "partitionOf">;
+  readonly parked?: Pick<ParkedRows, "all"> | undefined;
   readonly replicas: () => Iterable<Replica>;
   readonly clock: Pick<Clock, "monotonicMs">;
 }
@@ -83,6 +85,14 @@ export class ReplicationSurvey {
       led += 1;
       this.#surveyFollowers(replica, findings);
     });
+    const { view, parked } = this.#options;
+    yield* scan(parked?.all() ?? [], ({ replicaSetId }) => {
+      replicas += 1;
+      if (!standsIn(view, replicaSetId)) return;
+      led += 1;
+      const members = view.partitionOf(replicaSetId)?.partition.replicas ?? [];
+      if (members.some(({ nodeId }) => !view.isAlive(nodeId))) findings.underReplicated.add(replicaSetId);
+    });
     this.#goals = findings.goals;
     return {
       led,
@@ -129,7 +139,7 @@ export class ReplicationSurvey {
     const { view } = this.#options;
     let leaderless = 0;
     yield* scan(allTopics(view), ({ assignments }) => {
-      for (const { replicaSetId } of assignments) if (view.leader(replicaSetId) === undefined) leaderless += 1;
+      for (const { replicaSetId } of assignments) if (shownLeader(view, replicaSetId) === undefined) leaderless += 1;
     });
     return leaderless;
   }

@@ -157,6 +157,8 @@ export interface Leadership {
   readonly replicaSetId: ReplicaSetId;
   readonly term: Term;
   readonly leads: boolean;
+  /** Set if the replica of the sender is parked in this term. */
+  readonly isParked?: true;
 }
 
 export interface TopicPartition {
@@ -242,6 +244,13 @@ export interface ClusterView {
   seekLeader(replicaSetId: ReplicaSetId): PartitionLeader | undefined;
   /** Whether the leader has announced that it serves. `leader` may name it earlier, while it still refuses requests. */
   isServed(replicaSetId: ReplicaSetId): boolean;
+  /**
+   * Returns the broker that answers for a parked partition, with its last term. It campaigns when a request arrives,
+   * and so does `seekLeader`. Undefined if the partition has a leader, is not parked, or lacks a quorum of brokers.
+   */
+  standIn?(replicaSetId: ReplicaSetId): PartitionLeader | undefined;
+  /** Whether any partition is parked. A busy path asks this before `standIn`. */
+  readonly hasParked?: boolean;
   /**
    * Calls `changed` after changes, at most once per turn of the event loop, until the returned function is called.
    *

@@ -19,6 +19,7 @@ import type { Dial } from "../../wire/transport.js";
 import type { Leadership } from "../cluster/view.js";
 import type { PeerEvents, ReplicaEnvelope } from "../replica/replica-ports.js";
 import type { IncomingStream, PeerStatus } from "./incoming-stream.js";
+import { LeadershipList } from "./leadership-list.js";
 import { PeerAddresses } from "./peer-addresses.js";
 import { PeerDialer } from "./peer-dialer.js";
 import type { Hello, LeadershipsMessage } from "./peer-message-codec.js";
@@ -98,7 +99,7 @@ export class PeerLink {
   /** Like `#receivedMs`, but answers on the streams that this broker has dialled do not count. */
   #incomingMs = 0;
   #isFlushPending = false;
-  readonly #peerLeaderships = new Map<ReplicaSetId, Term>();
+  readonly #peerLeaderships = new LeadershipList();
   #peerDiskRoom: DiskRoom = "enough";
   /**
    * Problems that `report` skips, because otherwise every retry would log them. Cleared when the link goes up, and when
@@ -288,10 +289,7 @@ export class PeerLink {
 
   #receivedLeaderships({ full, leaderships }: LeadershipsMessage): void {
     if (full) this.#peerLeaderships.clear();
-    for (const { replicaSetId, term, leads } of leaderships) {
-      if (leads) this.#peerLeaderships.set(replicaSetId, term);
-      else this.#peerLeaderships.delete(replicaSetId);
-    }
+    this.#peerLeaderships.apply(leaderships);
     // While the link is down, leaderships are only collected. `#goUp` reports all of them after `onPeerUp`.
     if (this.isUp) this.#options.events.onLeaderships(this.nodeId, this.#incarnation, leaderships, full);
   }
@@ -460,7 +458,7 @@ export class PeerLink {
       "peer up",
     );
     this.#options.events.onPeerUp(this.nodeId, incarnation, featureLevel);
-    const leaderships = [...this.#peerLeaderships].map(([replicaSetId, term]) => ({ replicaSetId, term, leads: true }));
+    const leaderships = this.#peerLeaderships.all();
     if (this.isUp) this.#options.events.onLeaderships(this.nodeId, incarnation, leaderships, true);
   }
 

@@ -140,7 +140,12 @@ const HelloField = {
   greeting: bytesField(8),
 } as const;
 const LeadershipsField = { full: varintField(1), leaderships: bytesField(2) } as const;
-const LeadershipField = { replicaSetId: varintField(1), term: varintField(2), leads: varintField(3) } as const;
+const LeadershipField = {
+  replicaSetId: varintField(1),
+  term: varintField(2),
+  leads: varintField(3),
+  parked: varintField(4),
+} as const;
 
 /** The sizes of the smallest valid items: see `ProtoReader.item`. */
 const BytesMin = { envelope: 6, leadership: 4 } as const;
@@ -202,6 +207,7 @@ function writeLeaderships(sink: Sink, { full, leaderships }: LeadershipsMessage)
     sink.integer(LeadershipField.replicaSetId, leadership.replicaSetId);
     sink.integer(LeadershipField.term, leadership.term);
     sink.bool(LeadershipField.leads, leadership.leads);
+    sink.bool(LeadershipField.parked, leadership.isParked === true);
     sink.end();
   }
   sink.end();
@@ -307,13 +313,16 @@ function readLeadership(reader: ProtoReader): Leadership {
   let set = 0;
   let termOf = 0;
   let leads = false;
+  let isParked = false;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === LeadershipField.replicaSetId) set = reader.integer();
     else if (tag === LeadershipField.term) termOf = reader.integer();
     else if (tag === LeadershipField.leads) leads = reader.bool();
+    else if (tag === LeadershipField.parked) isParked = reader.bool();
     else reader.skip(tag);
   }
   if (set < 0 || termOf < 0)
     throw new MalformedError(`a leadership has replica set ${set} and term ${termOf}; both are at least 0`);
-  return { replicaSetId: replicaSetId(set), term: term(termOf), leads };
+  const line = { replicaSetId: replicaSetId(set), term: term(termOf), leads };
+  return isParked && !leads ? { ...line, isParked } : line;
 }

@@ -13,6 +13,7 @@ import type { Leadership } from "../cluster/view.js";
 import type { Peers, ReplicaEnvelope } from "../replica/replica-ports.js";
 import { checkClaim } from "./check-claim.js";
 import { type IncomingCall, IncomingStream, type IncomingStreamOwner, type PeerStatus } from "./incoming-stream.js";
+import { LeadershipList } from "./leadership-list.js";
 import { checkHello } from "./outgoing-stream.js";
 import { PeerLink, type PeerNetworkEvents } from "./peer-link.js";
 import { type Hello, PROTOCOL_VERSION } from "./peer-message-codec.js";
@@ -78,7 +79,7 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
   readonly #linkOf = new Map<IncomingStream, PeerLink>();
   /** Incoming streams whose Hello has not arrived. */
   readonly #handshakes = new Set<IncomingStream>();
-  readonly #ownLeaderships = new Map<ReplicaSetId, Term>();
+  readonly #ownLeaderships = new LeadershipList();
   #diskRoom: DiskRoom = "enough";
   #diskHealth: DiskHealth = "healthy";
   #linkReport: LinkReport | undefined;
@@ -173,10 +174,7 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
 
   /** Sends changes in this broker's leaderships to all peers. A peer that connects later receives all leaderships. */
   announceLeaderships(changes: readonly Leadership[]): void {
-    for (const { replicaSetId, term, leads } of changes) {
-      if (leads) this.#ownLeaderships.set(replicaSetId, term);
-      else this.#ownLeaderships.delete(replicaSetId);
-    }
+    this.#ownLeaderships.apply(changes);
     for (const link of this.#links.values()) link.announce(changes);
   }
 
@@ -332,7 +330,7 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
       hello: { protocolVersion: PROTOCOL_VERSION, ...self, toNodeId: node },
       greeting: greetings && (() => greetings.greeting()),
       events,
-      leaderships: () => [...this.#ownLeaderships].map(([replicaSetId, term]) => ({ replicaSetId, term, leads: true })),
+      leaderships: () => this.#ownLeaderships.all(),
       disk: () => ({ diskRoom: this.#diskRoom, diskHealth: this.#diskHealth }),
       links: () => this.#linkReport,
       dial,

@@ -13,16 +13,16 @@ interface PreVote {
 export class EarlyMessages {
   /**
    * The pre-vote for the first term of each new replica set. Brokers learn of a new partition a moment apart, and its
-   * first candidate would otherwise have to wait for its next attempt.
+   * first candidate would otherwise have to wait for its next attempt. The same holds for a parked replica.
    */
   readonly #preVotes = new Map<ReplicaSetId, PreVote>();
   /** The replica sets that are awake on other brokers, in the order of their first messages. */
   readonly #awaited = new Set<ReplicaSetId>();
 
-  add(from: NodeId, envelope: ReplicaEnvelope): void {
+  add(from: NodeId, envelope: ReplicaEnvelope, isParked = false): void {
     const { replicaSetId, message } = envelope;
     if (this.#awaited.size < SETS_MAX) this.#awaited.add(replicaSetId);
-    if (message.kind !== "pre-vote" || message.term !== 1) return;
+    if (message.kind !== "pre-vote" || (message.term !== 1 && !isParked)) return;
     this.#preVotes.set(replicaSetId, { from, envelope });
     if (this.#preVotes.size > SETS_MAX) this.#preVotes.delete(this.#preVotes.keys().next().value as ReplicaSetId);
   }

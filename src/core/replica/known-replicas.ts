@@ -1,28 +1,39 @@
 import type { ReplicaSetId } from "../../base/ids.js";
-import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
+import type { ReplicaRecord, ReplicaStore, StoredReplica } from "../storage/replica-store.js";
 
-type Records = Map<ReplicaSetId, ReplicaRecord>;
+type Records = Map<ReplicaSetId, StoredReplica>;
 
 /**
  * The replicas on this broker's disk. The list is kept in memory, because a starting broker looks up thousands of
  * replicas.
  */
 export class KnownReplicas {
-  readonly #store: Pick<ReplicaStore, "replicas">;
+  readonly #store: Pick<ReplicaStore, "replicas" | "saveReplica">;
   #loading: Promise<Records> | undefined;
   #records: Records | undefined;
 
-  constructor(store: Pick<ReplicaStore, "replicas">) {
+  constructor(store: Pick<ReplicaStore, "replicas" | "saveReplica">) {
     this.#store = store;
   }
 
-  async get(id: ReplicaSetId): Promise<ReplicaRecord | undefined> {
+  async get(id: ReplicaSetId): Promise<StoredReplica | undefined> {
     this.#loading ??= this.#load();
     return (await this.#loading).get(id);
   }
 
+  async all(): Promise<Iterable<StoredReplica>> {
+    this.#loading ??= this.#load();
+    return (await this.#loading).values();
+  }
+
   add({ replicaSetId, replicaId }: ReplicaRecord): void {
     this.#records?.set(replicaSetId, { replicaSetId, replicaId });
+  }
+
+  /** Changes a record in memory and on disk. */
+  save(record: StoredReplica): Promise<void> {
+    this.#records?.set(record.replicaSetId, record);
+    return this.#store.saveReplica(record);
   }
 
   delete(id: ReplicaSetId): void {
@@ -33,7 +44,7 @@ export class KnownReplicas {
   async refresh(id: ReplicaSetId): Promise<void> {
     const record = (await this.#store.replicas()).find(({ replicaSetId }) => replicaSetId === id);
     if (record === undefined) this.delete(id);
-    else this.add(record);
+    else this.#records?.set(id, record);
   }
 
   async #load(): Promise<Records> {

@@ -7,6 +7,11 @@ import type { Replica } from "./replica-ports.js";
 export interface LeaderState {
   /** Called once, at the end of the leadership. Outcomes of proposals may still arrive afterwards. */
   close?(): void;
+  /**
+   * Returns the cluster time before which the partition may be parked without harm to this state, or Infinity. A state
+   * without this method keeps its partition open.
+   */
+  idleUntilMs?(): number;
 }
 
 export type LeaderStateClass<State> = abstract new (...parameters: never[]) => State;
@@ -68,6 +73,13 @@ export class Leadership {
   /** Like `state`, but returns undefined if the state has not started. */
   find<State extends object>(key: LeaderStateClass<State>): State | undefined {
     return this.#states?.get(key) as State | undefined;
+  }
+
+  /** Returns the earliest `LeaderState.idleUntilMs`; 0 if some state needs the partition now. */
+  idleUntilMs(): number {
+    let untilMs = Number.POSITIVE_INFINITY;
+    for (const state of this.#states?.values() ?? []) untilMs = Math.min(untilMs, state.idleUntilMs?.() ?? 0);
+    return untilMs;
   }
 
   /** Closes one state before the term ends. The next use starts another. */

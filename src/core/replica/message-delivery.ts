@@ -6,6 +6,7 @@ import type { CoreOptions } from "../consensus/types.js";
 import { EarlyMessages } from "./early-messages.js";
 import { Inbox } from "./inbox.js";
 import type { PaceLimits } from "./pace-limits.js";
+import type { ParkedReplicas } from "./parked-replicas.js";
 import type { LocalReplica } from "./replica.js";
 import { EntryKind, type ReplicaEnvelope } from "./replica-ports.js";
 import type { ReplicaTicker } from "./replica-ticker.js";
@@ -32,6 +33,7 @@ export interface MessageDeliveryOptions {
 
 interface ManagerParts {
   readonly replicas: ReadonlyMap<ReplicaSetId, LocalReplica>;
+  readonly parked: ParkedReplicas;
   readonly ticker: Pick<ReplicaTicker, "review">;
   readonly isDown: (nodeId: NodeId) => boolean;
   readonly limits: PaceLimits;
@@ -64,7 +66,7 @@ export class MessageDelivery {
 
   #deliver(from: NodeId, envelope: ReplicaEnvelope): void {
     const replica = this.#parts.replicas.get(envelope.replicaSetId);
-    if (replica === undefined) return this.early.add(from, envelope);
+    if (replica === undefined) return this.#deliverLater(from, envelope);
     if (replica.replicaId !== envelope.to) return;
     const { message } = envelope;
     if (this.#wouldPileUp(envelope)) return;
@@ -79,6 +81,13 @@ export class MessageDelivery {
     // After a late heartbeat, a follower would sleep although its leader is gone.
     if (this.#parts.isDown(from)) replica.step({ kind: "peer-down", nodeId: from });
     this.#parts.ticker.review(replica);
+  }
+
+  #deliverLater(from: NodeId, envelope: ReplicaEnvelope): void {
+    const { parked } = this.#parts;
+    const isParked = parked.get(envelope.replicaSetId)?.replicaId === envelope.to;
+    this.early.add(from, envelope, isParked);
+    if (isParked) parked.onNeeded(envelope.replicaSetId);
   }
 
   /**

@@ -3,7 +3,7 @@ import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { indexPlus, type LogIndex, logIndex, offset, type ReplicaId, term } from "../../base/ids.js";
 import { KIB } from "../../base/limits.js";
-import type { Counter, Logger } from "../../base/ports.js";
+import type { Clock, Counter, Logger } from "../../base/ports.js";
 import { createCore } from "../consensus/core.js";
 import { type Configuration, type CoreOptions, EntryKind, type LogPosition } from "../consensus/types.js";
 import { isDamage, type Log, type LogCallbacks, type LogSettings } from "../storage/log.js";
@@ -59,6 +59,7 @@ export interface OpenOptions {
   readonly peers: Peers;
   readonly machine: StateMachine;
   readonly cutPolicy: CutPolicy;
+  readonly clock: Clock;
   readonly logger: Logger;
   readonly electionsWon: Counter;
   readonly core: CoreOptions;
@@ -200,6 +201,7 @@ async function createReplica(log: Log, options: OpenOptions): Promise<LocalRepli
     restoredFrom: { index, nextOffset, configuration },
     snapshotsKept: snapshots.map((kept) => kept.index),
     peers: options.peers,
+    clock: options.clock,
     logger,
     electionsWon: options.electionsWon,
     budget: options.budget,

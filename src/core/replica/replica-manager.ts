@@ -4,7 +4,7 @@ import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } 
 import type { Counter, Logger, Metrics, Random } from "../../base/ports.js";
 import type { CoreOptions } from "../consensus/types.js";
 import type { LogSettings } from "../storage/log.js";
-import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
+import type { Parking, ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
 import type { FillPace } from "./fill-pace.js";
 import type { FrameOptions } from "./frames.js";
 import { KnownReplicas } from "./known-replicas.js";
@@ -13,6 +13,7 @@ import { LinkEvents } from "./link-events.js";
 import { MessageDelivery, type MessageDeliveryOptions } from "./message-delivery.js";
 import { hasOtherVoters, type LogFactory, openReplica, setAside } from "./open-replica.js";
 import { PACE_LIMITS, type PaceLimits } from "./pace-limits.js";
+import { isParked, ParkedReplicas } from "./parked-replicas.js";
 import type { LocalReplica } from "./replica.js";
 import type {
   Peers,
@@ -68,6 +69,7 @@ const STOPS_MAX = 16;
  * other brokers.
  */
 export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
+  readonly parked = new ParkedReplicas();
   readonly #options: ReplicaManagerOptions;
   readonly #core: CoreOptions;
   readonly #replicas = new Map<ReplicaSetId, LocalReplica>();
@@ -104,6 +106,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     this.#ticker = new ReplicaTicker({ ...options, limits, isDown });
     this.#delivery = new MessageDelivery(options, {
       replicas: this.#replicas,
+      parked: this.parked,
       ticker: this.#ticker,
       isDown,
       limits,
@@ -181,7 +184,39 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     this.#changed(replica);
   }
 
+  /** The number of open replicas. */
+  get size(): number {
+    return this.#replicas.size;
+  }
+
+  /** Learns the parked replicas from the disk. The others, and those that `isIntact` refuses, must be opened. */
+  async loadParked(isIntact: (record: ReplicaRecord) => boolean): Promise<void> {
+    for (const record of await this.#known.all()) if (isParked(record) && isIntact(record)) this.parked.add(record);
+  }
+
+  /** Closes a settled replica at once, and keeps its row until the next `start`. Returns undefined if it is busy. */
+  park(replica: LocalReplica, parking: Parking): Promise<void> | undefined {
+    const { replicaSetId, replicaId } = replica;
+    if (this.#isStopped || this.#replicas.get(replicaSetId) !== replica || this.#tasks.has(replicaSetId))
+      return undefined;
+    const row = { replicaSetId, replicaId, parking };
+    this.#specs.delete(replicaSetId);
+    this.#logSettings.delete(replicaSetId);
+    const closed = this.#close(replicaSetId);
+    this.parked.add(row);
+    return this.#track(
+      replicaSetId,
+      closed.then(() => this.#known.save(row)),
+    );
+  }
+
+  /** Campaigns without waiting for a leader, which a replica that was parked cannot have. */
+  campaign(replica: LocalReplica): void {
+    this.#ticker.skipTimeout(replica);
+  }
+
   halt(id: ReplicaSetId): void {
+    this.parked.delete(id);
     this.#specs.delete(id);
     const replica = this.#forget(id);
     if (replica === undefined) return;
@@ -267,16 +302,22 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
 
   #enqueue<T>(id: ReplicaSetId, task: () => Promise<T>): Promise<T> {
     const before = this.#tasks.get(id) ?? Promise.resolve();
-    const done = before
+    const running = before
       .catch(() => undefined)
       .then(() => {
         if (this.#isStopped) throw new QuireError("SHUTTING_DOWN", "this broker is stopping");
         return task();
-      })
-      .finally(() => {
-        if (this.#tasks.get(id) === done) this.#tasks.delete(id);
-        this.#delivery.early.take(id);
       });
+    return this.#track(
+      id,
+      running.finally(() => void this.#delivery.early.take(id)),
+    );
+  }
+
+  #track<T>(id: ReplicaSetId, task: Promise<T>): Promise<T> {
+    const done = task.finally(() => {
+      if (this.#tasks.get(id) === done) this.#tasks.delete(id);
+    });
     this.#tasks.set(id, done);
     return done;
   }
@@ -323,6 +364,8 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     const known = await this.#known.get(replicaSetId);
     refuseOlder(spec, known);
     if (former !== undefined) await this.#remove(replicaSetId);
+    // The row must not outlive the first change of the log.
+    if (known?.parking !== undefined) await this.#known.save({ replicaSetId, replicaId: known.replicaId });
     const { peers, store, logs, logger, machineFor, unsynced, memory } = this.#options;
     const preferredLeader = known?.replicaId === replicaId ? undefined : this.#preferredLeaderOf(spec);
     const isForgetful = (await memory?.isForgetful(spec)) ?? false;
@@ -335,6 +378,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
       logs,
       peers,
       ...machineFor(replicaSetId),
+      clock: this.#options.clock,
       logger,
       electionsWon: this.#electionsWon,
       // Clients wait until all brokers have applied a change of the cluster metadata.
@@ -353,6 +397,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
         failed: (self, why) => this.#onFailed(self, spec, why),
       },
     }).catch(async (error: unknown) => {
+      this.parked.delete(replicaSetId);
       await this.#known.refresh(replicaSetId);
       throw error;
     });
@@ -362,6 +407,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     replica.log.configure(this.#logSettings.get(replicaSetId) ?? spec.logSettings);
     assert(!this.#replicas.has(replicaSetId), "a replica set has one replica per broker");
     this.#replicas.set(replicaSetId, replica);
+    this.parked.delete(replicaSetId);
     this.#changed(replica);
     this.#setTicking(replica, replica.ticking);
     for (const nodeId of this.#links.down) replica.step({ kind: "peer-down", nodeId });
@@ -414,6 +460,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   }
 
   async #reopen(id: ReplicaSetId, whileClosed: (() => Promise<void>) | undefined): Promise<void> {
+    if (this.parked.get(id) !== undefined) return this.parked.onNeeded(id);
     const spec = this.#specs.get(id);
     if (spec === undefined) return;
     await this.#close(id);

@@ -20,7 +20,7 @@ import type {
   SnapshotMeta,
 } from "../consensus/types.js";
 import type { Frame, Log, LogSettings, ReadDetail } from "../storage/log.js";
-import type { ReplicaRecord } from "../storage/replica-store.js";
+import type { Parking, ReplicaRecord } from "../storage/replica-store.js";
 import type { Leadership } from "./leadership.js";
 
 export type { LeaderState, Leadership } from "./leadership.js";
@@ -210,6 +210,21 @@ export interface Replica {
    * new records in memory. `watch` reports the end of that time, and of `isInStep`. Requires `features.followerReads`.
    */
   noteReader(): void;
+  /** Notes a request for this replica, which postpones its parking. */
+  noteUse?(): void;
+}
+
+export interface ParkedReplica extends ReplicaRecord {
+  readonly parking: Parking;
+}
+
+/** The parked replicas of a broker. `ReplicaManager.get` and `all` lack them. */
+export interface ParkedRows {
+  readonly size: number;
+  get(id: ReplicaSetId): ParkedReplica | undefined;
+  all(): Iterable<ParkedReplica>;
+  /** Calls `changed` when a replica is parked, and when it is opened again or removed. */
+  watch(changed: (id: ReplicaSetId) => void): void;
 }
 
 export interface ReplicasWatcher {
@@ -219,11 +234,13 @@ export interface ReplicasWatcher {
 }
 
 /** The replicas of a broker, for jobs that visit only those that have changed. */
-export interface WatchedReplicas extends Pick<ReplicaManager, "get" | "all"> {
+export interface WatchedReplicas extends Pick<ReplicaManager, "get" | "all" | "parked"> {
   watchAll(watcher: ReplicasWatcher): void;
 }
 
 export interface ReplicaManager {
+  /** Absent if the manager parks no replicas. */
+  readonly parked?: ParkedRows;
   get(id: ReplicaSetId): Replica | undefined;
   all(): Iterable<Replica>;
   /**
@@ -316,6 +333,7 @@ export type {
   LogSettings,
   Member,
   MemberProgress,
+  Parking,
   QuorumSet,
   ReadDetail,
   ReplicaRecord,

@@ -85,6 +85,12 @@ export class ReplicaTicker {
     else if (this.#elections.enter(replica)) this.#campaign(replica);
   }
 
+  /** Lets the election timeout of a replica pass at once, because it has had no leader while it was parked. */
+  skipTimeout(replica: LocalReplica): void {
+    const waits = (): boolean => this.#awake.has(replica) && replica.role === "follower" && replica.leader === null;
+    for (let left = 2 * this.#options.core.electionTicks; left > 0 && waits(); left--) this.#tick(replica);
+  }
+
   /** See `ElectionPace.isInUse`. */
   isInUse(replica: LocalReplica, nowMs: number): boolean {
     return this.#elections.isInUse(replica, nowMs);

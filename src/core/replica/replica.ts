@@ -1,7 +1,7 @@
 import { InvariantError } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import type { LogIndex, Offset, ReplicaId, ReplicaSetId, Term } from "../../base/ids.js";
-import type { Counter, Logger } from "../../base/ports.js";
+import type { Clock, Counter, Logger } from "../../base/ports.js";
 import type { Core } from "../consensus/core.js";
 import type { Configuration, Event, LogPosition, MemberProgress, Role } from "../consensus/types.js";
 import type { Log } from "../storage/log.js";
@@ -26,6 +26,7 @@ import { WaitingProposals } from "./waiting-proposals.js";
 const READER_TICKS = 100;
 
 export interface LocalReplicaOptions extends CoreRunnerOptions {
+  readonly clock: Pick<Clock, "monotonicMs">;
   readonly logger: Logger;
   readonly electionsWon: Counter;
   readonly events: ReplicaEvents;
@@ -67,6 +68,8 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   soughtMs = Number.NEGATIVE_INFINITY;
   /** The ticks since this replica last slept. Kept by the ticker. */
   awakeTicks = 0;
+  #usedMs: number;
+  readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #core: Core<Payload>;
   readonly #logger: Logger;
   readonly #electionsWon: Counter;
@@ -90,6 +93,8 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     this.replicaId = options.replicaId;
     this.log = options.log;
     this.machine = options.machine;
+    this.#clock = options.clock;
+    this.#usedMs = options.clock.monotonicMs();
     this.#core = options.core;
     this.#logger = options.logger;
     this.#electionsWon = options.electionsWon;
@@ -130,6 +135,16 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     "isCampaignDue" | "campaignAttempts" | "blocksCandidate" | "hasLiveLeader" | "isProbing"
   > {
     return this.#core;
+  }
+  /** The monotonic time of the last request or entry, or else of the opening. */
+  get usedMs(): number {
+    return Math.max(this.#usedMs, this.writtenMs, this.soughtMs);
+  }
+  /** Whether the replica sleeps, and has synced and applied its whole log. */
+  get isSettled(): boolean {
+    const { lastIndex, syncedIndex, doubt } = this.log;
+    if (!this.#isRunning() || this.#core.ticking || this.#waiting.size > 0 || doubt !== undefined) return false;
+    return syncedIndex === lastIndex && this.appliedIndex === lastIndex;
   }
   get hasWaitingProposals(): boolean {
     return this.#waiting.size > 0;
@@ -241,7 +256,12 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     this.onChange();
   }
 
+  noteUse(): void {
+    this.#usedMs = this.#clock.monotonicMs();
+  }
+
   noteReader(): void {
+    this.noteUse();
     const isFirst = this.#readerTicks === 0;
     this.#readerTicks = READER_TICKS;
     this.#wasRead = true;

@@ -2,7 +2,7 @@
  * The port for the keyed data of one broker, such as the hard states and snapshots of its replicas. The adapter is
  * `database/level-store.ts`, where the changes of many replicas share a write and a sync.
  */
-import type { LogIndex, Offset, ReplicaId, ReplicaSetId } from "../../base/ids.js";
+import type { LogIndex, Offset, ReplicaId, ReplicaSetId, Term } from "../../base/ids.js";
 import type { HardState, SnapshotMeta } from "../consensus/types.js";
 
 export interface Snapshot extends SnapshotMeta {
@@ -15,6 +15,27 @@ export interface Snapshot extends SnapshotMeta {
 export interface ReplicaRecord {
   readonly replicaSetId: ReplicaSetId;
   readonly replicaId: ReplicaId;
+}
+
+/** What a broker knows of a parked replica without opening it. From feature level 11 on. */
+export interface Parking {
+  /** All members have this term, and have applied their log through this index. */
+  readonly term: Term;
+  readonly lastIndex: LogIndex;
+  readonly startOffset: Offset;
+  readonly endOffset: Offset;
+  readonly logBytes: number;
+  /** A checksum of the cluster metadata from which the other fields follow. */
+  readonly basis: number;
+  /** The cluster time at which the partition next has work. Absent if time brings none. */
+  readonly dueMs?: number | undefined;
+  /** The numbers of its groups, for lists and metrics. Absent without groups. */
+  readonly summary?: string | undefined;
+}
+
+export interface StoredReplica extends ReplicaRecord {
+  /** Removed before the replica is opened, so it always describes the present log. */
+  readonly parking?: Parking | undefined;
 }
 
 export const logKeyOf = ({ replicaSetId, replicaId }: ReplicaRecord): string => `${replicaSetId}-${replicaId}`;
@@ -34,9 +55,11 @@ export interface VerifiedStep {
 }
 
 export interface ReplicaStore {
-  replicas(): Promise<readonly ReplicaRecord[]>;
+  replicas(): Promise<readonly StoredReplica[]>;
   /** Atomically saves the ids of a replica and its initial snapshot. Resolves when they are on disk. */
   createReplica(record: ReplicaRecord, initial: Snapshot): Promise<void>;
+  /** Replaces the record of an existing replica. Resolves when it is on disk. */
+  saveReplica(record: StoredReplica): Promise<void>;
   removeReplica(replicaSetId: ReplicaSetId): Promise<void>;
 
   hardState(replicaSetId: ReplicaSetId): Promise<HardState>;

@@ -164,6 +164,18 @@ export class SegmentedLogs {
     }
   }
 
+  /** Returns a test for whether a log exists at this moment, without opening any. */
+  async existing(): Promise<(record: ReplicaRecord) => boolean> {
+    const folders = new Set(await this.#options.files.list(this.#options.folder));
+    await this.#smallLogs.load();
+    return (record) => this.isSmall(record) || folders.has(logKeyOf(record));
+  }
+
+  /** Whether a log is in the database. Requires an earlier call of `open` or `existing`. */
+  isSmall(record: ReplicaRecord): boolean {
+    return this.#smallLogs.has(logKeyOf(record));
+  }
+
   /** Closes the files that the logs share. All logs must be closed first. */
   async close(): Promise<void> {
     const journal = await this.#journal?.catch(() => undefined);

@@ -90,6 +90,6 @@ async function listen(
         sessionTimeoutMs: kafka.sessionTimeoutMs,
       },
     },
-    logBytesOf: (replicaSetId) => replicas.get(replicaSetId)?.log.bytes,
+    logBytesOf: (id) => replicas.get(id)?.log.bytes ?? replicas.parked?.get(id)?.parking.logBytes,
   });
 }

@@ -198,6 +198,26 @@ const settingsAfterProtocols = {
   }),
 
   ...tieringSettings,
+  "parking.openReplicasMax": formerly(
+    integer({
+      default: 2_500,
+      min: 0,
+      max: 1_000_000,
+      doc: "The number of open replicas above which a broker parks the partitions that have been idle for longest.",
+    }),
+    {
+      changedIn: "0.5",
+      value: 1_000_000,
+      change:
+        "Above 2,500 replicas on a broker, idle partitions are parked, and their next request waits for an election.",
+    },
+  ),
+  "parking.idleMs": duration({
+    default: 3 * SECOND_MS,
+    min: 100,
+    max: 86_400 * SECOND_MS,
+    doc: "How long a partition must have had no request before it can be parked.",
+  }),
   "retention.checkMs": duration({
     default: 10 * SECOND_MS,
     min: 100,

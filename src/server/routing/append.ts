@@ -5,6 +5,7 @@ import { hasJobFeatures } from "../../base/queues/job-options.js";
 import { featureRefusal, metadataNotRead, requireFeature } from "../../base/refusals.js";
 import type { GrownTopic } from "../../base/topics/growth.js";
 import { openPartitionsOf, routedByFor, routingKeyOf } from "../../base/topics/key-routing.js";
+import { shownLeader } from "../../core/cluster/shown-leader.js";
 import { mapSome } from "./map-some.js";
 import {
   jobsOf,
@@ -84,7 +85,7 @@ export function randomPartition({ view, random }: Routing, topic: string, info: 
   for (let i = 0; i < partitions; i++) {
     const partition = (start + i) % partitions;
     const info = view.partition({ topic, partition });
-    if (info !== undefined && view.leader(info.replicaSetId) !== undefined) return partition;
+    if (info !== undefined && shownLeader(view, info.replicaSetId) !== undefined) return partition;
   }
   return start;
 }

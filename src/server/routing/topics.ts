@@ -7,6 +7,7 @@ import { featureRefusal, metadataNotRead, topicNotFound } from "../../base/refus
 import { growthInProgress } from "../../base/topics/growth.js";
 import { checkSchemasTrim } from "../../base/topics/schemas-topic.js";
 import { featuresOfSettings } from "../../base/topics/topic-settings.js";
+import { shownLeader } from "../../core/cluster/shown-leader.js";
 import type {
   ClusterView,
   PartitionInfo,
@@ -28,7 +29,7 @@ export const describeTopic = (view: ClusterView, { assignments, ...topic }: Topi
     partition,
     replicas: replicas.map(({ nodeId }) => nodeId),
     ...(move !== undefined && { target: move.target }),
-    leader: view.leader(replicaSetId),
+    leader: shownLeader(view, replicaSetId),
   })),
 });
 
@@ -221,7 +222,7 @@ const refuseToForward = (what: string): Promise<never> =>
   Promise.reject(new QuireError("UNSUPPORTED", `only the controller accepts a request with ${what}; send it there`));
 
 const hasLeaders = (view: ClusterView, partitions: readonly PartitionInfo[]): boolean =>
-  partitions.every(({ replicaSetId }) => view.isServed(replicaSetId));
+  partitions.every(({ replicaSetId }) => view.isServed(replicaSetId) || view.standIn?.(replicaSetId) !== undefined);
 
 /**
  * Waits until the cluster view shows the controller's answer `changed`, with leaders for the partitions that `before`

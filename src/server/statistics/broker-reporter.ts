@@ -4,6 +4,7 @@ import { runSliced } from "../../base/scheduler/sliced.js";
 import type { HeldSchedule } from "../../core/broker/queues/queues-port.js";
 import { earliestOffset } from "../../core/broker/readable-range.js";
 import type { HoldUp } from "../../core/broker/transactions/participant/hold-ups.js";
+import { standsIn } from "../../core/cluster/shown-leader.js";
 import type {
   BrokerReport,
   LossReport,
@@ -127,9 +128,15 @@ export class BrokerReporter {
     const tiers = new TierMeter(this.#options.store);
     return found.assignments.slice(first, first + count).flatMap((info) => {
       const replica = replicas.get(info.replicaSetId);
+      const notConnected = info.replicas.flatMap(({ nodeId }) => (view.isAlive(nodeId) ? [] : nodeId));
+      const parking = standsIn(view, info.replicaSetId) ? replicas.parked?.get(info.replicaSetId)?.parking : undefined;
+      if (parking !== undefined) {
+        const { logBytes, startOffset: logStartOffset, endOffset: highWatermark } = parking;
+        const sizes = { partition: info.partition, logBytes, logStartOffset, highWatermark };
+        return { ...rates.of(info.replicaSetId), ...sizes, incompleteNodeIds: notConnected };
+      }
       if (replica?.serving !== true) return [];
       const tier = tiers.measure(replica, found, info.partition);
-      const notConnected = info.replicas.flatMap(({ nodeId }) => (view.isAlive(nodeId) ? [] : nodeId));
       return {
         ...rates.of(info.replicaSetId),
         ...(tier && { tier }),

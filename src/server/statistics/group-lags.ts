@@ -1,13 +1,14 @@
 import { type Offset, offset } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
 import type { Lane } from "../../base/scheduler/scheduler.js";
-import { filterSliced, runSliced, type Sliced } from "../../base/scheduler/sliced.js";
+import { filterSliced, runSliced, type Sliced, scan } from "../../base/scheduler/sliced.js";
 import { ancestorsOf } from "../../base/topics/growth.js";
 import { isLeftWaiting } from "../../base/topics/partition-wait.js";
 import type { GroupOffset } from "../../core/broker/group-offsets/group-offset-table.js";
 import { GroupOffsetWriter } from "../../core/broker/group-offsets/group-offset-writer.js";
 import { isDeletedGroup } from "../../core/broker/group-offsets/group-owners.js";
 import type { ModuleLeaderships } from "../../core/broker/partition/module-leaderships.js";
+import { type ParkedLag, summaryOf } from "../../core/broker/partition/parked-summary.js";
 import {
   abortedOffsets,
   compactedOffset,
@@ -16,15 +17,17 @@ import {
   readableOffset,
 } from "../../core/broker/readable-range.js";
 import type { GroupInfo, GroupsView } from "../../core/cluster/group-info.js";
+import { standsIn } from "../../core/cluster/shown-leader.js";
 import type { ClusterView, PartitionInfo, TopicInfo } from "../../core/cluster/view.js";
 import type { GroupReport } from "../../core/links/broker-report.js";
-import type { Replica } from "../../core/replica/replica-ports.js";
+import type { ParkedReplica, ParkedRows, Replica } from "../../core/replica/replica-ports.js";
 import { limitGroupReports } from "./limit-group-reports.js";
 import { NextRecords } from "./next-records.js";
 
 export interface GroupLagsOptions {
   readonly replicas: () => Iterable<Replica>;
-  readonly view: Pick<ClusterView, "partitionOf">;
+  readonly parked?: Pick<ParkedRows, "all">;
+  readonly view: Pick<ClusterView, "self" | "partitionOf" | "standIn">;
   readonly groups: GroupsView;
   readonly leaderships: ModuleLeaderships;
   readonly clock: Clock;
@@ -141,10 +144,50 @@ export class GroupLags {
     await runSliced(lane, this.#compareOffsets(measurement));
     await this.#readTimes(measurement.behind);
     await runSliced(lane, addAges(measurement.behind, clock.wallMs()));
+    const parked = this.#options.parked?.all() ?? [];
+    await runSliced(
+      lane,
+      scan(parked, (row) => this.#addParked(row, measurement)),
+    );
     const { rows, partitions } = measurement;
     const { groups, read } = await runSliced(lane, reportsOf(rows));
     const reported = await runSliced(lane, limitGroupReports(groups, read));
     return { groups, reported, partitions: partitions.length > PARTITION_LAGS_MAX ? [] : partitions };
+  }
+
+  /** Returns the places of all groups in a partition that is about to be parked. @throws the error of a read */
+  async summarize(replica: Replica): Promise<ParkedLag[]> {
+    const writer = this.#options.leaderships.ifUsed(replica, GroupOffsetWriter);
+    const nowMs = this.#options.clock.wallMs();
+    const lags: ParkedLag[] = [];
+    for (const [group, { offset: committed = 0, generation, committedMs }] of [...(writer?.table.entries() ?? [])]) {
+      const next = offset(Math.max(committed, earliestOffset(replica)));
+      const end = readableOffset(replica);
+      const lagRecords = next < end ? end - next - countAbsent(replica, next, end) : 0;
+      const acceptedMs = lagRecords === 0 ? undefined : (await writer?.times.at(next, end))?.acceptedMs;
+      lags.push({ group, generation, lagRecords, next, movedMs: committedMs || nowMs, acceptedMs });
+    }
+    return lags;
+  }
+
+  #addParked(parked: ParkedReplica, into: Measurement): void {
+    const { view, groups, clock } = this.#options;
+    const { replicaSetId: id, parking } = parked;
+    const at = parking.summary?.includes('"lags":[{') && standsIn(view, id) ? view.partitionOf(id) : undefined;
+    if (at === undefined) return;
+    for (const { group, generation, lagRecords, ...place } of summaryOf(parked)?.lags ?? []) {
+      if (isDeletedGroup(groups, group, generation)) continue;
+      const row = into.rowOf(at.topic.name, group);
+      row.isRead ||= groups.group(group)?.owners.has(id) === true;
+      row.lagRecords += lagRecords;
+      const lag: MutableLag = { group, topic: at.topic.name, partition: at.partition.partition, lagRecords, lagMs: 0 };
+      if (into.partitions.length <= PARTITION_LAGS_MAX) into.partitions.push(lag);
+      if (lagRecords === 0) continue;
+      addAge(
+        { ...place, row, lag, acceptedMs: place.acceptedMs, formerMs: undefined, isWaiting: false },
+        clock.wallMs(),
+      );
+    }
   }
 
   *#compareOffsets(into: Measurement): Sliced<void> {
@@ -279,7 +322,7 @@ function* addAges(behind: readonly Behind[], nowMs: number): Sliced<void> {
 }
 
 /** Sets the age of a group's next record in one partition, also in the group's row. */
-function addAge(behind: Behind, nowMs: number): void {
+function addAge(behind: Omit<Behind, "writer" | "records" | "end">, nowMs: number): void {
   const { row, lag, next, movedMs, isWaiting, formerMs, acceptedMs = formerMs } = behind;
   if (acceptedMs === undefined) {
     row.isAgeKnown = false;

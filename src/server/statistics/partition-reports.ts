@@ -1,5 +1,6 @@
 import type { NodeId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
+import { shownLeader } from "../../core/cluster/shown-leader.js";
 import type { ClusterView } from "../../core/cluster/view.js";
 import type { PartitionReport, PartitionsQuery } from "../../core/links/broker-report.js";
 
@@ -51,7 +52,7 @@ export class PartitionReports {
     const leaders = new Set<NodeId>();
     for (const { replicaSetId } of view.topic(query.topic)?.assignments.slice(query.first, query.first + query.count) ??
       []) {
-      const leader = view.leader(replicaSetId);
+      const leader = shownLeader(view, replicaSetId);
       if (leader !== undefined) leaders.add(leader.nodeId);
     }
     const answers = await Promise.all([...leaders].map((nodeId) => ask(nodeId, query).catch(() => [])));

@@ -5,6 +5,7 @@ import { allTopics } from "../../core/cluster/all-topics.js";
 import { countMachines } from "../../core/cluster/failure-domains.js";
 import { isLost } from "../../core/cluster/lost-broker.js";
 import { finalBrokers } from "../../core/cluster/metadata/partition-move.js";
+import { shownLeader } from "../../core/cluster/shown-leader.js";
 import type { ClusterView, PartitionInfo, TopicInfo } from "../../core/cluster/view.js";
 
 /** Where the partitions of a topic are, and how many of them lack brokers, according to the cluster view. */
@@ -114,7 +115,7 @@ export class Placements {
     broken: ReadonlySet<string>,
   ): void {
     if (move !== undefined) placement.moving += 1;
-    const leader = this.#view.leader(replicaSetId);
+    const leader = shownLeader(this.#view, replicaSetId);
     let alive = 0;
     for (const { nodeId } of replicas) {
       placement.holders.add(nodeId);

@@ -27,6 +27,7 @@ const STAMP_PER_ENTRY = 2 ** 16;
 /** What the meter reads of a queue group on this broker. */
 export interface MeteredQueue extends Pick<LocalQueue, "info" | "hasDemand"> {
   readonly takers: readonly unknown[];
+  readonly parked?: Pick<LocalQueue["parked"], "size" | "get" | "values">;
   readonly dispatchers: ReadonlyMap<
     number,
     Leadership & {
@@ -223,23 +224,24 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
 }
 
 /** Returns a number that changes with each applied entry, and when a worker comes or leaves. */
-function stampOf({ dispatchers, takers, hasDemand }: MeteredQueue): number {
+function stampOf({ dispatchers, takers, hasDemand, parked }: MeteredQueue): number {
   let stamp = takers.length + Number(hasDemand);
+  for (const { parking } of parked?.values() ?? []) stamp += parking.lastIndex * STAMP_PER_ENTRY;
   for (const { partition, consumers } of dispatchers.values())
     if (partition.isLed) stamp += partition.replica.appliedIndex * STAMP_PER_ENTRY + (consumers?.count ?? 0);
   return stamp;
 }
 
 /** The stamp does not show this: a partition may be replaced by one with as many entries. */
-const hasPartitionsOf = ({ dispatchers }: MeteredQueue, { partitions }: QueueReport): boolean =>
-  partitions.every((partition) => dispatchers.has(partition));
+const hasPartitionsOf = ({ dispatchers, parked }: MeteredQueue, { partitions }: QueueReport): boolean =>
+  partitions.every((partition) => dispatchers.has(partition) || parked?.get(partition) !== undefined);
 
 /** Whether time alone changes nothing but the ages. */
-function isStill({ dispatchers }: MeteredQueue, jobs: QueueReport, report: QueueGroupReport): boolean {
+function isStill({ dispatchers, parked }: MeteredQueue, jobs: QueueReport, report: QueueGroupReport): boolean {
   const { delayed, retrying, fullPartitions, unwrittenDeadLetters, unfiltered = 0, waiting, oldestWaitingMs } = jobs;
   return (
-    jobs.partitions.length === dispatchers.size &&
-    delayed + retrying + fullPartitions + unwrittenDeadLetters + unfiltered === 0 &&
+    jobs.partitions.length === dispatchers.size + (parked?.size ?? 0) &&
+    (dispatchers.size === 0 || delayed + retrying + fullPartitions + unwrittenDeadLetters + unfiltered === 0) &&
     (waiting === 0 || oldestWaitingMs > 0) &&
     report.donePerSecond + report.failedPerSecond === 0
   );

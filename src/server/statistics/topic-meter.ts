@@ -3,7 +3,8 @@ import type { Clock } from "../../base/ports.js";
 import { type Sliced, scan } from "../../base/scheduler/sliced.js";
 import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
 import { sumTiers } from "../../base/topics/tier-sums.js";
-import type { ClusterView, TopicInfo } from "../../core/cluster/view.js";
+import { standsIn } from "../../core/cluster/shown-leader.js";
+import type { ClusterView, PartitionInfo, TopicInfo } from "../../core/cluster/view.js";
 import type { TopicReport } from "../../core/links/broker-report.js";
 import type { Replica, WatchedReplicas } from "../../core/replica/replica-ports.js";
 import type { IncompleteReplicas } from "./incomplete-replicas.js";
@@ -63,6 +64,7 @@ export class TopicMeter {
     const { view, replicas, clock } = options;
     this.#options = options;
     this.#rotation = new Rotation(clock, () => replicas.all());
+    replicas.parked?.watch((id) => void this.#changedReplicas.add(id));
     const changed = ({ replicaSetId }: Replica): void => void this.#changedReplicas.add(replicaSetId);
     replicas.watchAll({
       changed,
@@ -71,7 +73,9 @@ export class TopicMeter {
         else this.#changedReplicas.delete(replica.replicaSetId);
       },
     });
-    view.watch(({ all, topics }) => {
+    view.watch(({ all, topics, leaders }) => {
+      // A parked replica does not change when this broker begins or ends to stand in for it.
+      for (const id of leaders) if (replicas.parked?.get(id) !== undefined) this.#changedReplicas.add(id);
       for (const name of topics) if (this.#measured.has(name) && !this.#due.has(name)) this.#due.set(name, 0);
       const connected = String(
         view
@@ -122,6 +126,7 @@ export class TopicMeter {
     if (this.#isAllDue) {
       this.#isAllDue = false;
       yield* scan(replicas.all(), ({ replicaSetId }) => changed.add(replicaSetId));
+      yield* scan(replicas.parked?.all() ?? [], ({ replicaSetId }) => add(topicOf(replicaSetId), 0));
       yield* scan(this.#measured.keys(), (name) => add(name, 0));
     }
     yield* scan(changed, (id) => add(topicOf(id), settledMs));
@@ -142,7 +147,10 @@ export class TopicMeter {
     for (const partition of topic.assignments) {
       yield;
       const replica = replicas.get(partition.replicaSetId);
-      if (replica === undefined) continue;
+      if (replica === undefined) {
+        this.#addParked(partition, measured);
+        continue;
+      }
       measured.replicas += 1;
       const { bytes } = replica.log;
       row.logBytes += bytes;
@@ -157,14 +165,30 @@ export class TopicMeter {
       measured.isRestless ||= nodeIds.length > 0 || topic.settings.tiered !== undefined;
       // The snapshot adds the partitions with a broker that is down.
       if (nodeIds.length > 0 && partition.replicas.every(({ nodeId }) => view.isAlive(nodeId))) row.incomplete += 1;
-      for (const { nodeId } of partition.replicas) {
-        if (!nodeIds.includes(nodeId) && view.isAlive(nodeId)) continue;
-        measured.lacking ??= new Map();
-        measured.lacking.set(nodeId, (measured.lacking.get(nodeId) ?? 0) + 1);
-      }
+      this.#addLacking(partition, nodeIds, measured);
     }
     measured.isRestless ||= row.recordsIn + row.recordsOut > 0;
     return measured;
+  }
+
+  #addParked(partition: PartitionInfo, measured: MeasuredTopic): void {
+    const { view, replicas } = this.#options;
+    const logBytes = replicas.parked?.get(partition.replicaSetId)?.parking.logBytes;
+    if (logBytes === undefined) return;
+    measured.replicas += 1;
+    measured.row.logBytes += logBytes;
+    if (!standsIn(view, partition.replicaSetId)) return;
+    measured.row.leaders += 1;
+    measured.row.ledBytes += logBytes;
+    this.#addLacking(partition, [], measured);
+  }
+
+  #addLacking({ replicas }: PartitionInfo, incomplete: readonly NodeId[], measured: MeasuredTopic): void {
+    for (const { nodeId } of replicas) {
+      if (!incomplete.includes(nodeId) && this.#options.view.isAlive(nodeId)) continue;
+      measured.lacking ??= new Map();
+      measured.lacking.set(nodeId, (measured.lacking.get(nodeId) ?? 0) + 1);
+    }
   }
 
   *#sum(): Sliced<MeasuredTopics> {

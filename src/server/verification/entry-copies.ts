@@ -20,7 +20,8 @@ const COPY_BYTES_MAX = 256 * KIB;
 /** A larger entry travels in slices of this size, which fit into a request between brokers as base64. */
 const SLICE_BYTES = MIB;
 
-export interface VerifiedReplica extends Pick<Replica, "replicaSetId" | "replicaId" | "configuration" | "failure"> {
+export interface VerifiedReplica
+  extends Pick<Replica, "replicaSetId" | "replicaId" | "configuration" | "failure" | "noteUse"> {
   readonly logStartOffset: Replica["logStartOffset"];
   readonly supersede: VerifierHost["supersede"];
   readonly log: Pick<Log, "logStart" | "lastIndex" | "bytes" | "termAt" | "readForRepair" | "verifier">;

@@ -1,5 +1,6 @@
 import { InvariantError } from "../../base/assert.js";
 import { toQuireError } from "../../base/errors.js";
+import type { ReplicaSetId } from "../../base/ids.js";
 import { logIndex } from "../../base/ids.js";
 import type { Counter, Logger, Metrics } from "../../base/ports.js";
 import type { Findings, VerifierHost } from "../../core/storage/log-verifier.js";
@@ -10,6 +11,8 @@ import { DATABASE, type DamagedPart, type Part } from "./verification-state.js";
 
 export interface PartVerifierOptions {
   readonly replicas: VerifiedReplicas;
+  /** Opens a parked replica, and returns true. Returns false if its log is small, and verified with the database. */
+  readonly unpark?: (id: ReplicaSetId) => Promise<boolean>;
   readonly store: Pick<ReplicaStore, "verify">;
   readonly copies: Pick<EntryCopies, "fetch">;
   readonly hasRoom: () => boolean;
@@ -54,6 +57,7 @@ export class PartVerifier {
     };
     await pace({ bytes: 0, entries: 0 });
     if (part.log === undefined) return this.#verifyDatabase(pace);
+    if ((await this.#options.unpark?.(part.log)) === false) return NOTHING_LEFT;
     const replica = replicas.get(part.log);
     if (replica === undefined) return (await replicas.isClosed(part.log)) ? "skipped" : NOTHING_LEFT;
     if (replica.failure !== undefined) return "skipped";
@@ -92,7 +96,10 @@ export class PartVerifier {
     const verifier = replica.log.verifier?.();
     if (verifier === undefined) return NOTHING_LEFT;
     const host: VerifierHost = {
-      pace,
+      async pace(done) {
+        await pace(done);
+        replica.noteUse?.();
+      },
       hasRoom,
       copies: (wanted) => copies.fetch(replica, wanted),
       logStartOffset: () => replica.logStartOffset,

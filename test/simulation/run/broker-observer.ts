@@ -265,6 +265,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
     return {
       replicas: () => store.replicas(),
       createReplica: (record, initial) => store.createReplica(record, initial),
+      saveReplica: (record) => store.saveReplica(record).catch(this.#writeFailed),
       removeReplica: (id) => store.removeReplica(id),
       hardState: (id) => store.hardState(id),
       saveHardState: async (id, hardState) => {

@@ -169,4 +169,9 @@ export class GroupOffsetWriter implements ModuleLeadership {
       },
     );
   }
+
+  /** The offsets of deleted groups can wait for the next leader. */
+  idleUntilMs(): number {
+    return this.#waitingChanges > 0 || this.#isForgetting ? 0 : Number.POSITIVE_INFINITY;
+  }
 }

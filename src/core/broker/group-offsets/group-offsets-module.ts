@@ -25,6 +25,7 @@ export const groupOffsetsModule: PartitionModule = {
   entryKinds: [EntryKind.groupOffsets],
   section: { tag: 3, version: 1 },
   stateClass: GroupOffsetTable,
+  mayPark: true,
   leadershipClass: GroupOffsetWriter,
   tickMs: housekeepingMs,
 };

@@ -176,6 +176,11 @@ export class BatchMerger implements RoundMember {
     entry.endRound?.();
     if (entry === this.#newest) this.#join();
   }
+
+  /** A batch waits here for milliseconds, and has counted as a use of the partition. */
+  idleUntilMs(): number {
+    return Number.POSITIVE_INFINITY;
+  }
 }
 
 /** The mergers of the partitions that this broker leads. */

@@ -34,6 +34,8 @@ export interface PartitionModule {
   readonly leadershipClass?: LeadershipClass<ModuleLeadership>;
   /** Returns the time between two calls to `ModuleLeadership.tick`. If absent, `tick` is never called. */
   readonly tickMs?: (settings: PartitionSettings) => number;
+  /** Whether a partition with state of this module may be parked. Its `LeaderState.idleUntilMs` says for how long. */
+  readonly mayPark?: true;
 }
 
 /** `states` lets the entries of one module change the state of another. */

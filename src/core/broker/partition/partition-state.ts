@@ -108,6 +108,11 @@ export class PartitionState implements StateMachine, ModuleStates {
     return this.find(stateClass) !== undefined;
   }
 
+  /** Whether all modules with state here allow the partition to be parked. */
+  get mayPark(): boolean {
+    return this.#modules.every(({ mayPark, stateClass }) => mayPark || this.find(stateClass)?.isEmpty !== false);
+  }
+
   apply(frame: Frame): void {
     this.appliedBytes += frameBytes(frame) + (frame.omittedBytes ?? 0);
     if (frame.version === 2) this.#snapshotVersion = 2;

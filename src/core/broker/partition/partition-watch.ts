@@ -36,6 +36,10 @@ export class PartitionWatch {
     };
   }
 
+  has(id: ReplicaSetId): boolean {
+    return this.#watched.has(id);
+  }
+
   /** Calls all callbacks, so that their owners notice that this broker is stopping. */
   close(): void {
     this.#unwatchView();

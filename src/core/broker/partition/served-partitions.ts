@@ -74,6 +74,7 @@ export class ServedPartitions {
       );
     }
     if (replica === undefined || replica.role !== "leader") throw this.#notLeader(at, partition, replica);
+    replica.noteUse?.();
     return { topic, replica };
   }
 

@@ -37,6 +37,7 @@ export const producersModule: PartitionModule = {
   isChangedBy: (frame) => frame.batch.producerId > 0 || isMerged(frame),
   section: { tag: 2, version: 1 },
   stateClass: ProducerTable,
+  mayPark: true,
   leadershipClass: SequenceCheck,
   tickMs: housekeepingMs,
 };

@@ -308,4 +308,9 @@ export class SequenceCheck implements ModuleLeadership {
       ...(reason === "INVALID_FIELD" && { fields: [{ field: "batch.base_sequence", description: why }] }),
     });
   }
+
+  /** Idle producers can wait for the next leader. They are only remembered for longer. */
+  idleUntilMs(): number {
+    return Number.POSITIVE_INFINITY;
+  }
 }

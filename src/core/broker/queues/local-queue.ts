@@ -3,6 +3,7 @@ import type { QuireError } from "../../../base/errors.js";
 import { highestOf, type PrioritySet, PriorityShare } from "../../../base/queues/priority-share.js";
 import { hasTenantLimits } from "../../../base/queues/queue-settings.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
+import type { ParkedReplica } from "../../replica/replica-ports.js";
 import type { Dispatcher, DispatcherOwner } from "./dispatch/dispatcher.js";
 import { LeaseDraft } from "./dispatch/lease-draft.js";
 import { type Renewal, Renewals } from "./dispatch/lease-watch.js";
@@ -35,6 +36,8 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
   readonly dispatchers = new Map<number, Dispatcher>();
   /** The partitions that may have jobs, in the order of their turns. */
   readonly ready = new Set<Dispatcher>();
+  /** The parked partitions for which this broker stands in. */
+  readonly parked = new LazyMap<number, ParkedReplica>();
   readonly #services: QueueServices;
   readonly #onJobs: OnJobs | undefined;
   readonly #requester: LimitRequester;
@@ -71,6 +74,10 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
     return this.#policy.retries;
   }
 
+  get wallMs(): number {
+    return this.#services.clock.wallMs();
+  }
+
   get partitionCount(): number {
     return this.#services.view.topic(this.info.topic)?.partitions ?? 0;
   }
@@ -82,6 +89,11 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
   /** Whether some worker would take a job. */
   get hasDemand(): boolean {
     return this.hasWaiters || this.#takers.size > 0;
+  }
+
+  /** Whether a client waits for jobs or for their results. */
+  get isInUse(): boolean {
+    return this.hasDemand || this.watchers.size > 0;
   }
 
   /** Whether no worker needs the jobs to be found ahead. A worker without a stream may return at any time. */

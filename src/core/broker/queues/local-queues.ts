@@ -11,8 +11,9 @@ import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type { Sliced } from "../../../base/scheduler/sliced.js";
 import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 import { ownsTopic, type QueueGroupInfo, type QueuesView } from "../../cluster/queue-info.js";
+import { standsIn } from "../../cluster/shown-leader.js";
 import type { TopicPartition, ViewChange } from "../../cluster/view.js";
-import type { Leadership, Replica } from "../../replica/replica-ports.js";
+import type { Leadership, ParkedRows, Replica } from "../../replica/replica-ports.js";
 import type { SegmentInfo } from "../../storage/log.js";
 import type { ProduceRequest } from "../data-plane-port.js";
 import { confirm } from "../partition/confirm-read.js";
@@ -40,6 +41,7 @@ export interface LocalQueuesOptions
     Pick<QueueServices, "checkRoom" | "checkFence" | "proposeWaiting"> {
   readonly queuePolicies: QueuePolicies;
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
+  readonly parked?: ParkedRows;
   readonly partitions: ServedPartitions;
   readonly chunks: QueueServices["chunks"];
   readonly deadlines: Deadlines;
@@ -67,6 +69,8 @@ export class LocalQueues implements QueuePartitionOwner {
   readonly #unreconciled = new Set<ReplicaSetId>();
   /** The served partitions whose schedules wait for newer metadata. A change of any topic may bring its version. */
   readonly #aheadOfMetadata = new Set<ReplicaSetId>();
+  /** The partitions in `LocalQueue.parked`. */
+  readonly #standIns = new Set<ReplicaSetId>();
   /** Set while all topics are visited. Has the topics that need no further visit. */
   #visited: Set<string> | undefined;
   readonly #dueDeliveries: (() => void)[] = [];
@@ -129,7 +133,7 @@ export class LocalQueues implements QueuePartitionOwner {
     const info = queues.group(id);
     if (info !== undefined) {
       this.#reconcileFirst(info.topic);
-      return this.groupOf(info);
+      return this.#seekParked(this.groupOf(info));
     }
     if (queues.isDeleted(id)) throw deleted(`with the id ${id}`);
     const remedy = "use an id from ConfigureQueue or a token from Take, and try again";
@@ -176,6 +180,14 @@ export class LocalQueues implements QueuePartitionOwner {
     return await answerFlows(led, request, () =>
       confirm({ partitions, deadlines, confirmMsMax: FLOWS_CONFIRM_MS }, request, led.replica),
     );
+  }
+
+  /** Returns the queue groups of a serving replica, after they have begun. Undefined if it has none. */
+  reconciled(replica: Replica): QueuePartition | undefined {
+    if (!this.#uses(replica)) return undefined;
+    const partition = this.#partitionOf(replica);
+    partition.reconcile();
+    return partition;
   }
 
   /** @throws QuireError like `answerFlows` */
@@ -323,7 +335,33 @@ export class LocalQueues implements QueuePartitionOwner {
       this.#visited = new Set();
       void this.#background.each(this.#visitAll(this.#visited), () => undefined);
     }
-    for (const id of ids) this.#reconcileSoon(id);
+    for (const id of ids) {
+      this.#reconcileSoon(id);
+      this.#followParking(id);
+    }
+  }
+
+  /** Keeps `LocalQueue.parked` up to date for one partition. */
+  #followParking(id: ReplicaSetId): void {
+    const { view, parked } = this.#options;
+    const row = standsIn(view, id) ? parked?.get(id) : undefined;
+    if (row?.parking.summary === undefined && !this.#standIns.delete(id)) return;
+    const found = view.partitionOf(id);
+    if (found === undefined) return;
+    if (row !== undefined) this.#standIns.add(id);
+    for (const info of this.view.groupsOf(found.topic.name)) {
+      if (row === undefined) this.#queues.get(info.id)?.parked.delete(found.partition.partition);
+      else if (this.policyOf(info) !== undefined) {
+        const queue = this.groupOf(info);
+        queue.parked.set(found.partition.partition, row);
+        if (queue.isInUse) view.seekLeader(id);
+      }
+    }
+  }
+
+  #seekParked(queue: LocalQueue): LocalQueue {
+    if (queue.parked.size > 0) for (const row of queue.parked.values()) this.#options.view.seekLeader(row.replicaSetId);
+    return queue;
   }
 
   /** For a start or a snapshot, which have no list of changes. A later call ends the earlier one. */
@@ -340,6 +378,7 @@ export class LocalQueues implements QueuePartitionOwner {
         if (!isWanted()) return;
         this.#unreconciled.add(replicaSetId);
         this.#reconcile(replicaSetId);
+        this.#followParking(replicaSetId);
         yield;
       }
       visited.add(name);

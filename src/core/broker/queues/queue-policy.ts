@@ -75,6 +75,8 @@ export interface ConsumerRules {
   readonly count: number;
   /** Whether `tick` must be called although the partition rests. */
   readonly needsTicks: boolean;
+  /** Whether nothing happens in the queue until a client uses it. */
+  readonly mayPark: boolean;
   /** Whether the queue has no consumer, and no rule that acts on its messages without one. */
   readonly isIdle: boolean;
   /** Whether no job may be handed out yet. */

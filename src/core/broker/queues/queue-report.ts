@@ -1,4 +1,7 @@
 import { queueLimits } from "../../../base/limits.js";
+import { summaryOf } from "../partition/parked-summary.js";
+import type { Dispatcher } from "./dispatch/dispatcher.js";
+import type { QueuePartition } from "./leader/queue-partition.js";
 import type { LocalQueue } from "./local-queue.js";
 import type { QueueReport, Totals } from "./queues-port.js";
 import { noTotals } from "./state/group-state.js";
@@ -15,22 +18,15 @@ export async function reportOf(queue: LocalQueue): Promise<QueueReport> {
   const group = queue.info.id;
   const parts: QueueReport[] = [];
   for (const dispatcher of [...queue.dispatchers.values()]) {
-    const counts = await dispatcher.counter.count().catch(() => undefined);
-    if (counts === undefined || !dispatcher.partition.isLed) continue;
-    const workers = [...dispatcher.state.leases.values()].map(({ worker, size }) => ({
-      id: worker,
-      description: "",
-      running: size,
-    }));
-    const wait = dispatcher.order?.wait ?? dispatcher.consumers?.wait;
-    parts.push({
-      group,
-      partitions: [dispatcher.partition.partition],
-      fullPartitions: Number(dispatcher.isFull),
-      ...(wait && { waits: [wait] }),
-      workers,
-      ...counts,
-    });
+    const report = await reportOfDispatcher(dispatcher).catch(() => undefined);
+    if (report !== undefined && dispatcher.partition.isLed) parts.push(report);
+  }
+  for (const [partition, row] of queue.parked) {
+    const summary = queue.dispatchers.has(partition) ? undefined : summaryOf(row);
+    const report = summary?.queues.find((each) => each.group === group);
+    if (summary === undefined || report === undefined) continue;
+    const sinceMs = Math.max(0, Math.round(queue.wallMs - summary.atMs));
+    parts.push({ ...report, oldestWaitingMs: report.waiting === 0 ? 0 : report.oldestWaitingMs + sinceMs });
   }
   const workers = queue.takers.map(({ workerId, description }) => ({ id: workerId, description, running: 0 }));
   if (queue.hasWaiters) workers.push({ id: "take", description: "calls that wait in Take", running: 0 });
@@ -76,5 +72,27 @@ export function sumReports(group: number, reports: readonly QueueReport[]): Queu
     ...(waits.length > 0 && { waits: waits.slice(0, WAITS_MAX) }),
     totals,
     workers: [...workers.values()].sort((a, b) => b.running - a.running).slice(0, WORKERS_MAX),
+  };
+}
+
+/** Returns the report of each group in one partition. @throws the error of a read */
+export const reportsOfPartition = ({ dispatchers }: QueuePartition): Promise<QueueReport[]> =>
+  Promise.all([...dispatchers.values()].map(reportOfDispatcher));
+
+async function reportOfDispatcher(dispatcher: Dispatcher): Promise<QueueReport> {
+  const counts = await dispatcher.counter.count();
+  const workers = [...dispatcher.state.leases.values()].map(({ worker, size }) => ({
+    id: worker,
+    description: "",
+    running: size,
+  }));
+  const wait = dispatcher.order?.wait ?? dispatcher.consumers?.wait;
+  return {
+    group: dispatcher.group.info.id,
+    partitions: [dispatcher.partition.partition],
+    fullPartitions: Number(dispatcher.isFull),
+    ...(wait && { waits: [wait] }),
+    workers,
+    ...counts,
   };
 }

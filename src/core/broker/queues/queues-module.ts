@@ -13,4 +13,5 @@ export const queuesModule: PartitionModule = {
   isChangedBy: (batch) => jobIndexOf(batch) !== undefined,
   section: { tag: 4, version: 1 },
   stateClass: QueueState,
+  mayPark: true,
 };

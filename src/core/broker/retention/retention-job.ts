@@ -192,6 +192,26 @@ export class RetentionJob {
   }
 }
 
+/** Returns a cluster time before which retention has no work in a partition, or Infinity. */
+export function retentionIdleUntilMs(retained: Omit<Retained, "at">, now: Moment): number {
+  const { replica, settings } = retained;
+  if (!hasRetention(settings)) return Number.POSITIVE_INFINITY;
+  const hasWork = (earliestMs: number): boolean => {
+    const then = { ...now, earliestMs };
+    return expiredSegments(replica, settings, then).length > 0 || isHeadOverdue(retained, then);
+  };
+  let idleMs = now.earliestMs;
+  let busyMs = idleMs + settings.retentionMs + settings.segmentAgeMs + REST_MS;
+  if (hasWork(idleMs)) return 0;
+  if (!hasWork(busyMs)) return Number.POSITIVE_INFINITY;
+  while (busyMs - idleMs > 1) {
+    const middleMs = Math.floor((idleMs + busyMs) / 2);
+    if (hasWork(middleMs)) busyMs = middleMs;
+    else idleMs = middleMs;
+  }
+  return idleMs;
+}
+
 /** Whether `Log.date` may change segments that it has accepted before. */
 const mayChangeDates = (before: Moment | undefined, now: Moment): boolean =>
   before === undefined ||
@@ -224,7 +244,7 @@ function isHeldByCarriedRecords(replica: Replica, expired: readonly SegmentInfo[
  * Only complete segments expire, and only an entry completes one. Without this check, a partition that gets no more
  * entries would keep its last records.
  */
-function isHeadOverdue(retained: Retained, now: Moment): boolean {
+function isHeadOverdue(retained: Omit<Retained, "at">, now: Moment): boolean {
   const { replica, settings } = retained;
   if (settings.retentionMs === 0 || !replica.log.isHeadOld(now)) return false;
   return hasRecordsInHead(replica) ? !isHeldByMessages(retained) : isEmptiedQueue(replica);
@@ -234,7 +254,7 @@ function isHeadOverdue(retained: Retained, now: Moment): boolean {
  * Whether unfinished messages would keep the newest segment of a small queue from being deleted. Completing it would
  * cost an entry and a file on each replica, and the entry that finishes the messages completes it anyway.
  */
-function isHeldByMessages({ replica, isQueue }: Retained): boolean {
+function isHeldByMessages({ replica, isQueue }: Omit<Retained, "at">): boolean {
   const { log, logStartOffset } = replica;
   if (!isQueue || log.bytes > SMALL_QUEUE_BYTES_MAX) return false;
   return (findState(replica, QueueState)?.nextNeeded(logStartOffset) ?? log.endOffset) < log.endOffset;

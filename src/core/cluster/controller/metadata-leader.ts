@@ -111,7 +111,7 @@ export class MetadataLeader {
  * or LEADER_UNKNOWN.
  */
 export function ledElsewhere(view: ClusterView, id: ReplicaSetId, name: string): QuireError {
-  const leader = view.leader(id);
+  const leader = view.seekLeader(id);
   const broker = leader && view.broker(leader.nodeId);
   if (leader === undefined || broker === undefined || leader.nodeId === view.self)
     return leaderUnknown(view.self, name);

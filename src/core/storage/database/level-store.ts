@@ -1,7 +1,14 @@
 import { QuireError } from "../../../base/errors.js";
 import { type LogIndex, type ReplicaSetId, term } from "../../../base/ids.js";
 import type { HardState } from "../../consensus/types.js";
-import type { PageChange, ReplicaRecord, ReplicaStore, Snapshot, VerifiedStep } from "../replica-store.js";
+import type {
+  PageChange,
+  ReplicaRecord,
+  ReplicaStore,
+  Snapshot,
+  StoredReplica,
+  VerifiedStep,
+} from "../replica-store.js";
 import type { Databases } from "./database.js";
 import { levelDatabases } from "./level-database.js";
 import type { ChangeInParts, MirroredDatabase } from "./mirrored-database.js";
@@ -55,8 +62,8 @@ export class LevelStore implements ReplicaStore {
     this.#database = database;
   }
 
-  async replicas(): Promise<readonly ReplicaRecord[]> {
-    return (await this.#database.entries("replica/")).map(([, value]) => JSON.parse(value.toString()) as ReplicaRecord);
+  async replicas(): Promise<readonly StoredReplica[]> {
+    return (await this.#database.entries("replica/")).map(([, value]) => JSON.parse(value.toString()) as StoredReplica);
   }
 
   createReplica(record: ReplicaRecord, initial: Snapshot): Promise<void> {
@@ -65,6 +72,10 @@ export class LevelStore implements ReplicaStore {
       put(keys.replica(id), json(record)),
       put(keys.snapshot(id, initial.index), ...encodeSnapshot(initial)),
     ]);
+  }
+
+  saveReplica(record: StoredReplica): Promise<void> {
+    return this.#write([put(keys.replica(record.replicaSetId), json(record))]);
   }
 
   removeReplica(id: ReplicaSetId): Promise<void> {

@@ -124,6 +124,7 @@ export function watchStore(store: ReplicaStore, watcher: DiskWatcher): ReplicaSt
   store.watchFailure?.(watcher.onFailed);
   return {
     createReplica: (record, initial) => write(() => store.createReplica(record, initial)),
+    saveReplica: (record) => write(() => store.saveReplica(record)),
     removeReplica: (id) => write(() => store.removeReplica(id)),
     saveHardState: (id, hardState) => write(() => store.saveHardState(id, hardState)),
     saveLogPages: (logKey, changes) => write(() => store.saveLogPages(logKey, changes)),

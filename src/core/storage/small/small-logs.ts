@@ -39,12 +39,17 @@ export class SmallLogs implements Files {
 
   /** Returns the folder of a log if the log is small. Must be called before the files of that log are used. */
   async find(key: string): Promise<SmallFolder | undefined> {
+    await this.load();
+    return this.#folders.get(`${this.#path}/${key}`);
+  }
+
+  /** Reads all small logs from the database, unless that has happened. */
+  load(): Promise<void> {
     this.#loading ??= this.#load().catch((error: unknown) => {
       this.#loading = undefined;
       throw error;
     });
-    await this.#loading;
-    return this.#folders.get(`${this.#path}/${key}`);
+    return this.#loading;
   }
 
   /** Whether the files of a log, for which `find` was called, are still in memory. */

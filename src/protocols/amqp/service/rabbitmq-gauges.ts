@@ -1,8 +1,10 @@
 /** The metrics with RabbitMQ's names that are read when they are collected. */
+
 import { sumOf } from "../../../base/algorithms/sum-of.js";
 import type { MetricName } from "../../../base/metrics/metrics.js";
 import { metricsOf } from "../../../base/metrics/metrics-of.js";
 import { type Sliced, scan } from "../../../base/scheduler/sliced.js";
+import { shownLeader } from "../../../core/cluster/shown-leader.js";
 import type { BrokerReport } from "../../../core/links/broker-report.js";
 import type { MeasuredQueue } from "../../../server/statistics/queue-meter.js";
 import { nodeName } from "../model/node-name.js";
@@ -80,7 +82,7 @@ function* countLedQueues({ view, amqp }: AmqpRouting): Sliced<number> {
   for (const vhost of stored.vhosts())
     yield* scan(stored.queues(vhost), ({ topic }) => {
       const first = view.topic(topic)?.assignments[0];
-      if (first !== undefined && view.leader(first.replicaSetId)?.nodeId === view.self) count += 1;
+      if (first !== undefined && shownLeader(view, first.replicaSetId)?.nodeId === view.self) count += 1;
     });
   return count;
 }

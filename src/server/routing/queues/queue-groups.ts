@@ -11,6 +11,7 @@ import { featureRefusal, metadataBehind, queueNotFound, requireFeature } from ".
 import { sumReports } from "../../../core/broker/queues/queue-report.js";
 import type { QueueReport } from "../../../core/broker/queues/queues-port.js";
 import type { ConfigureQueue, QueueChange, QueueCommand, QueueGroupInfo } from "../../../core/cluster/queue-info.js";
+import { shownLeader } from "../../../core/cluster/shown-leader.js";
 import { awaitView } from "../await-view.js";
 import type { Routing } from "../routing.js";
 import { checkReady } from "../topics.js";
@@ -169,10 +170,10 @@ export function forPartitions<const Request>({ view }: Routing, { id, topic }: Q
   }));
 }
 
-/** Returns the brokers that lead partitions of the topics. */
+/** Returns the brokers that lead partitions of the topics, or stand in for them. */
 export function leadersOf({ view }: Routing, topics: Iterable<string>): NodeId[] {
   const partitions = [...new Set(topics)].flatMap((topic) => view.topic(topic)?.assignments ?? []);
-  return [...new Set(partitions.flatMap(({ replicaSetId }) => view.leader(replicaSetId)?.nodeId ?? []))];
+  return [...new Set(partitions.flatMap(({ replicaSetId }) => shownLeader(view, replicaSetId)?.nodeId ?? []))];
 }
 
 /** Returns one report for each group. It lacks the partitions whose leader is unknown or does not answer. */

@@ -6,6 +6,7 @@ import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.
 import type { LeaseDelivery } from "../../../core/broker/queues/queues-port.js";
 import { type TakeTerms, takeJobs } from "../../../core/broker/queues/take-jobs.js";
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
+import { untilUnparked } from "../../../core/cluster/until-unparked.js";
 import { awaitView } from "../await-view.js";
 import type { Routing } from "../routing.js";
 import type { PeekRequest } from "./queue-calls.js";
@@ -56,6 +57,10 @@ export async function take(
     // Throws if the group was deleted meanwhile.
     const { filterVersion = 0 } = routing.queues.queue(group.id).info;
     if (receipts !== undefined && filterVersion > receipts.filterVersion) return [];
+    if (routing.view.hasParked) {
+      const ids = routing.view.topic(group.topic)?.assignments.map(({ replicaSetId }) => replicaSetId) ?? [];
+      await untilUnparked(routing, group.topic, ids);
+    }
     const brokers = leadersOf(routing, [group.topic]);
     const peeked = await Promise.all(
       brokers.map(async (nodeId) => ({ nodeId, priority: highestOf(await peek(routing, nodeId, look, asking)) })),

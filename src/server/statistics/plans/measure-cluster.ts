@@ -7,6 +7,7 @@ import { allTopics } from "../../../core/cluster/all-topics.js";
 import type { BalanceInput, BalancePartition } from "../../../core/cluster/balance/balance-types.js";
 import { type DiskLimits, roomBytesOf } from "../../../core/cluster/balance/disk-limits.js";
 import { brokersPerMachine, machineOf } from "../../../core/cluster/failure-domains.js";
+import { shownLeader } from "../../../core/cluster/shown-leader.js";
 import type { ClusterView } from "../../../core/cluster/view.js";
 import type { PartitionReport } from "../../../core/links/broker-report.js";
 import type { Snapshot, TopicState } from "../snapshot.js";
@@ -47,7 +48,7 @@ export async function measureCluster(
     const partitions: BalancePartition[] = [];
     for (const { name: topic, assignments } of allTopics(view)) {
       for (const { partition, replicaSetId, replicas, move } of assignments) {
-        const bytes = sizeOf(topic, partition, view.leader(replicaSetId)?.nodeId);
+        const bytes = sizeOf(topic, partition, shownLeader(view, replicaSetId)?.nodeId);
         const present = replicas.map(({ nodeId }) => nodeId);
         for (const nodeId of move?.target ?? [])
           if (!present.includes(nodeId)) incomingBytes.set(nodeId, (incomingBytes.get(nodeId) ?? 0) + bytes);

@@ -13,6 +13,7 @@ import { countMachines } from "../../../core/cluster/failure-domains.js";
 import { isLost } from "../../../core/cluster/lost-broker.js";
 import type { MoveRequest } from "../../../core/cluster/move-info.js";
 import { countDomainLosses } from "../../../core/cluster/moves/plan-evacuation.js";
+import { shownLeader } from "../../../core/cluster/shown-leader.js";
 import { type MeasuredCluster, type MeasureOptions, measureCluster } from "./measure-cluster.js";
 
 export type PreviewGoal =
@@ -164,7 +165,7 @@ function aboutRoom(
 function aboutLeaderless(view: MeasureOptions["view"], partitions: MeasuredCluster["partitions"]): string[] {
   const leaderless = partitions.filter((at) => {
     const info = view.partition(at);
-    return info !== undefined && view.leader(info.replicaSetId) === undefined;
+    return info !== undefined && shownLeader(view, info.replicaSetId) === undefined;
   });
   const [first] = leaderless;
   if (first === undefined) return [];

@@ -13,6 +13,7 @@ import { upgrade } from "../operations/upgrade.js";
 import { losableDisks, type Plan } from "../plan.js";
 import { withTiers } from "../tiers/tiers-plan.js";
 import type { Feature, PlanContext } from "./feature.js";
+import { parkingFeature } from "./parking-feature.js";
 
 const RELEASED_LEVEL = NEWEST_FEATURE_LEVEL - 1;
 
@@ -36,6 +37,7 @@ export const clusterFeatures: readonly Feature[] = [
     paths: ["rollback", "folder goes back", "databases go back"],
     plan: withSpareReplica,
   },
+  parkingFeature,
   { name: "wrong clock", paths: ["wrong clock"] },
   {
     name: "lasting faults",

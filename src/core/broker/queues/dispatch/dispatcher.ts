@@ -35,6 +35,7 @@ export interface DispatcherOwner extends DispatcherGroup {
   /** Whether some worker would take a job. */
   readonly hasDemand: boolean;
   readonly isUnattended: boolean;
+  readonly isInUse: boolean;
   /** Rises whenever a worker connects or asks for jobs. */
   readonly visits: number;
   added(dispatcher: Dispatcher): void;

@@ -20,7 +20,7 @@ interface Resting {
 }
 
 /** Ticks advance a filter, and delete old results and idle tenants, even if no job waits. */
-const needsTicks = (settings: QueueSettings): boolean =>
+export const needsTicks = (settings: QueueSettings): boolean =>
   settings.filter !== undefined || settings.keepFinishedMs !== undefined || hasTenantLimits(settings);
 
 /** See `Dispatcher.mayRest`. */

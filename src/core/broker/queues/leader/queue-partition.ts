@@ -17,6 +17,7 @@ import type { GroupState } from "../state/group-state.js";
 import { QueueState } from "../state/queue-state.js";
 import type { QueueStep } from "../state/queue-steps.js";
 import { Abandonment } from "./abandonment.js";
+import { queuesIdleUntilMs } from "./idle-until.js";
 import type { CachedBatch } from "./job-batch.js";
 import { JobBatches } from "./job-batches.js";
 import { JobIntake } from "./job-intake.js";
@@ -197,6 +198,13 @@ export class QueuePartition implements LedQueuePartition {
   async releaseAbandoned(end: number): Promise<void> {
     for (const dispatcher of [...this.dispatchers.values()])
       if (dispatcher.state.unusedSinceMs !== 0) await this.#abandonmentOf(dispatcher).release(end);
+  }
+
+  idleUntilMs(): number {
+    const groups = this.services.queues().groupsOf(this.topic);
+    const isChanging =
+      this.#reconciling > 0 || this.writer.waiting.length > 0 || groups.length !== this.dispatchers.size;
+    return isChanging || this.hasSchedules ? 0 : queuesIdleUntilMs(this);
   }
 
   granted(): void {

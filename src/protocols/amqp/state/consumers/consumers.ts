@@ -99,6 +99,16 @@ export class Consumers implements ConsumerRules {
     return (messageTtlMs ?? formerTtls ?? expiresMs) === undefined && !hasLengthLimit(amqp) && !this.limits?.leaving;
   }
 
+  /** A length limit acts only on new messages, and a TTL only on waiting ones. */
+  get mayPark(): boolean {
+    const { group, state, partition } = this.#dispatcher;
+    const { amqp } = group.info;
+    if (amqp === undefined || this.count > 0 || this.#state.endsWithoutConsumers || this.limits?.leaving) return false;
+    const { messageTtlMs, formerTtls, expiresMs } = amqp.rules;
+    const isEmpty = state.nextUnfinished(0) >= partition.replica.highWatermark;
+    return expiresMs === undefined && (isEmpty || (messageTtlMs ?? formerTtls) === undefined);
+  }
+
   /** Whether no job may be handed out yet. */
   get isAwaiting(): boolean {
     return this.#awaited !== undefined || this.fenced?.isHeld === true;

@@ -4,6 +4,7 @@ import { QuireError } from "../../../../base/errors.js";
 import { features, supports } from "../../../../base/feature-level.js";
 import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
+import { shownLeader } from "../../../../core/cluster/shown-leader.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
 import { firstPlace, partitionsOf } from "../../../../server/routing/describe-group.js";
@@ -57,7 +58,7 @@ export class NativeGroups {
     await this.#routing.kafkaCalls.ensureCoordinators(call);
     const coordinatorOf = (name: string): number | undefined => {
       const partition = view.partition(kafkaCoordinatorOf(name));
-      return partition && view.leader(partition.replicaSetId)?.nodeId;
+      return partition && shownLeader(view, partition.replicaSetId)?.nodeId;
     };
     const areLed = (): boolean => names.every((name) => coordinatorOf(name) !== undefined);
     if (!areLed()) await awaitView(this.#routing, WAIT_MS_MAX, call.signal, areLed);

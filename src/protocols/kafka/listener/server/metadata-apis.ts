@@ -1,7 +1,9 @@
 /** Metadata and DescribeCluster: the brokers, the topics and their leaders. */
+
 import { maySee } from "../../../../base/call-context.js";
 import type { NodeId } from "../../../../base/ids.js";
 import { isCompanion } from "../../../../base/topics/companion-topic.js";
+import { shownLeader } from "../../../../core/cluster/shown-leader.js";
 import type { PartitionInfo, TopicInfo } from "../../../../core/cluster/view.js";
 import { checkReady } from "../../../../server/routing/topics.js";
 import { ZERO_UUID } from "../../protocol/empty-values.js";
@@ -40,7 +42,8 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
   const named = await findNamedTopics(edge, names, request.allowAutoTopicCreation, call);
   // A Kafka client sends nothing to a partition without a leader, and asks for the metadata of its topic instead.
   for (const found of named.values())
-    if (typeof found !== "number") for (const { replicaSetId } of found.assignments) view.seekLeader(replicaSetId);
+    if (typeof found !== "number")
+      for (const { replicaSetId: id } of found.assignments) if (view.standIn?.(id) === undefined) view.seekLeader(id);
   // A leader that joins this list later counts as not available, so the response names only listed brokers.
   const brokers = brokersOf(edge);
   const reach = { listed: new Set(brokers.map(({ nodeId }) => nodeId)), isStranded: view.isStranded };
@@ -91,7 +94,7 @@ function describePartition(
   { partition, replicaSetId, replicas }: PartitionInfo,
   { listed, isStranded }: { readonly listed: ReadonlySet<NodeId>; readonly isStranded: boolean },
 ) {
-  const leader = view.leader(replicaSetId);
+  const leader = shownLeader(view, replicaSetId);
   const replicaNodes = replicas.map(({ nodeId }) => nodeId);
   const offlineReplicas = replicaNodes.filter((nodeId) => !view.isAlive(nodeId));
   // KafkaJS discards an answer with a missing leader, and would never learn of a broker that knows better. A replica

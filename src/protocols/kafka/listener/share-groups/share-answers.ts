@@ -1,5 +1,6 @@
 import type { QuireError } from "../../../../base/errors.js";
 import type { NodeId } from "../../../../base/ids.js";
+import { shownLeader } from "../../../../core/cluster/shown-leader.js";
 import type { TopicInfo } from "../../../../core/cluster/view.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import type { PartitionData } from "../../protocol/generated/share-fetch.js";
@@ -34,7 +35,7 @@ export class ShareAnswers {
     const leaders = new Set<NodeId>();
     const leaderOf = (topicId: string, partition: number) => {
       const assignment = topicsById.get(topicId)?.assignments[partition];
-      const leader = assignment && view.leader(assignment.replicaSetId);
+      const leader = assignment && shownLeader(view, assignment.replicaSetId);
       if (leader?.nodeId === undefined || edge.addressOf(leader.nodeId) === undefined) return NO_LEADER;
       leaders.add(leader.nodeId);
       return { leaderId: leader.nodeId, leaderEpoch: leader.term };

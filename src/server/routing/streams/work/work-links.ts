@@ -158,7 +158,9 @@ export class WorkLinks {
 
   #leaders(): Set<NodeId | undefined> {
     const { view } = this.#routing;
-    return new Set(view.topic(this.#topic)?.assignments.map(({ replicaSetId }) => view.leader(replicaSetId)?.nodeId));
+    return new Set(
+      view.topic(this.#topic)?.assignments.map(({ replicaSetId }) => view.seekLeader(replicaSetId)?.nodeId),
+    );
   }
 
   #divide(links: readonly WorkLink[], room: number, nowMs: number): void {

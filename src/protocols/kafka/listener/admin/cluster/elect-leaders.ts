@@ -1,4 +1,5 @@
 import { maySee } from "../../../../../base/call-context.js";
+import { shownLeader } from "../../../../../core/cluster/shown-leader.js";
 import type { TopicPartition } from "../../../../../core/cluster/view.js";
 import { audited } from "../../../../../server/routing/audited.js";
 import { awaitView } from "../../../../../server/routing/await-view.js";
@@ -67,9 +68,9 @@ async function elect(routing: Routing, at: TopicPartition, electionType: number,
   const { view, topicLookup } = routing;
   const { replicaSetId, replicas } = await topicLookup.withNewest([at.topic], call, () => userPartition(view, at));
   if (electionType === ElectionType.unclean)
-    return view.leader(replicaSetId) === undefined ? NEVER_UNCLEAN : NOT_NEEDED;
+    return shownLeader(view, replicaSetId) === undefined ? NEVER_UNCLEAN : NOT_NEEDED;
   const nodeId = replicas[0]?.nodeId;
-  const leads = (): boolean => view.leader(replicaSetId)?.nodeId === nodeId;
+  const leads = (): boolean => shownLeader(view, replicaSetId)?.nodeId === nodeId;
   if (nodeId === undefined || leads()) return NOT_NEEDED;
   try {
     await audited(call, { ...at, nodeId }, async () => {

@@ -1,0 +1,28 @@
+import type { Offset } from "../../../base/ids.js";
+import type { ParkedReplica } from "../../replica/replica-ports.js";
+import type { QueueReport } from "../queues/queues-port.js";
+
+/** The place of a consumer group in a parked partition. */
+export interface ParkedLag {
+  readonly group: string;
+  readonly generation: number;
+  readonly lagRecords: number;
+  readonly next: Offset;
+  readonly movedMs: number;
+  /** The time at which the next record was accepted. Absent without a lag. */
+  readonly acceptedMs?: number | undefined;
+}
+
+/** What lists and metrics show of the groups of a parked partition. It is stored as JSON. */
+export interface ParkedSummary {
+  /** The wall time at which the ages in `queues` were measured. */
+  readonly atMs: number;
+  readonly lags: readonly ParkedLag[];
+  readonly queues: readonly QueueReport[];
+}
+
+export const encodeSummary = (summary: ParkedSummary): string | undefined =>
+  summary.lags.length + summary.queues.length === 0 ? undefined : JSON.stringify(summary);
+
+export const summaryOf = ({ parking }: ParkedReplica): ParkedSummary | undefined =>
+  parking.summary === undefined ? undefined : (JSON.parse(parking.summary) as ParkedSummary);

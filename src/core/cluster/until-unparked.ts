@@ -1,0 +1,34 @@
+import type { ReplicaSetId } from "../../base/ids.js";
+import type { Clock } from "../../base/ports.js";
+import type { ClusterView } from "./view.js";
+
+/** An election among open replicas takes milliseconds. After this time, a request meets the usual refusals. */
+const WAIT_MS_MAX = 2_000;
+/** The request to the stand-in may get lost. */
+const SEEK_MS = 250;
+
+/** Asks for the leaders of the parked partitions among `ids`, and waits for them. Undefined if none is parked. */
+export function untilUnparked(
+  { view, clock }: { readonly view: ClusterView; readonly clock: Clock },
+  topic: string,
+  ids: readonly ReplicaSetId[],
+): Promise<void> | undefined {
+  let awaited = ids.filter((id) => view.standIn?.(id) !== undefined);
+  if (awaited.length === 0) return undefined;
+  const seek = (): void => {
+    for (const id of awaited) view.seekLeader(id);
+  };
+  seek();
+  return new Promise((resolve) => {
+    const end = (): void => {
+      unwatch();
+      for (const timer of timers) timer.cancel();
+      resolve();
+    };
+    const timers = [clock.after(WAIT_MS_MAX, end), clock.every(SEEK_MS, seek)];
+    const unwatch = view.watch(() => {
+      awaited = awaited.filter((id) => !view.isServed(id) && view.partitionOf(id) !== undefined);
+      if (awaited.length === 0) end();
+    }, topic);
+  });
+}

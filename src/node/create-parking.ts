@@ -1,0 +1,85 @@
+import type { LocalDataPlane } from "../core/broker/data-plane.js";
+import type { LocalView } from "../core/cluster/local-view.js";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
+import type { OwnLeaderships } from "../core/cluster/own-leaderships.js";
+import type { Reconciler } from "../core/cluster/reconciler.js";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
+import { Parker } from "../server/parking/parker.js";
+import type { ParkingParts } from "../server/parking/parking-parts.js";
+import { Unparker } from "../server/parking/unparker.js";
+import type { Routing } from "../server/routing/routing.js";
+import type { GroupLags } from "../server/statistics/group-lags.js";
+import type { BrokerContext } from "./broker-context.js";
+
+interface Parts {
+  readonly view: LocalView;
+  readonly metadata: MetadataMachine;
+  readonly replicas: LocalReplicaManager;
+  readonly ownLeaderships: OwnLeaderships;
+  readonly reconciler: Reconciler;
+  readonly dataPlane: LocalDataPlane;
+  readonly routing: Routing;
+  readonly lags: GroupLags;
+}
+
+export interface BrokerParking {
+  /** Reads the rows of the parked replicas. Call it before the other replicas are opened. */
+  load(): Promise<void>;
+  start(): void;
+  stop(): Promise<void>;
+}
+
+export function createParking(context: BrokerContext, parts: Parts): BrokerParking {
+  const { config, disk, metrics } = context;
+  const { view, metadata, replicas, reconciler } = parts;
+  const shared: ParkingParts = {
+    view,
+    replicas,
+    peers: parts.routing.peers,
+    queues: () => metadata.state.sections.queues,
+    settingsKey: () => String(config.retention.limitsSegmentAge),
+    clock: context.ports.clock,
+    time: disk.time,
+    lane: context.scheduler.background("housekeeping"),
+    logger: context.logger.child({ part: "replica" }),
+    metrics,
+  };
+  const parker = new Parker({
+    ...shared,
+    dataPlane: parts.dataPlane,
+    lags: parts.lags,
+    targetOf: (id) => metadata.state.targetOf(id),
+    settings: {
+      get openReplicasMax() {
+        return config.parking.openReplicasMax;
+      },
+      idleMs: config.parking.idleMs,
+    },
+  });
+  const unparker = new Unparker({
+    ...shared,
+    ownLeaderships: parts.ownLeaderships,
+    open: (id) => reconciler.unpark(id),
+    electionTimeoutMs: config.timing.electionTimeoutMs,
+  });
+  view.onLeaderSought((id) => {
+    replicas.seekLeader(id);
+    unparker.seek(id);
+  });
+  metrics.gauge("quire_replicas_parked", (report) => report(replicas.parked.size, {}));
+  return {
+    async load() {
+      // A replica whose log is lost or went back in time must be repaired without waiting for a client.
+      const hasLog = await disk.logs.existing();
+      await replicas.loadParked((record) => hasLog(record) && !disk.stamps.marks.isForgetful(record));
+    },
+    start() {
+      unparker.start();
+      parker.start();
+    },
+    stop() {
+      parker.stop();
+      return unparker.stop();
+    },
+  };
+}

@@ -1,0 +1,229 @@
+import { groupBy } from "../../base/algorithms/group-by.js";
+import { countdown, ownCall } from "../../base/call-context.js";
+import { features, supports } from "../../base/feature-level.js";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
+import type { Counter, Timer } from "../../base/ports.js";
+import type { LocalDataPlane } from "../../core/broker/data-plane.js";
+import { encodeSummary } from "../../core/broker/partition/parked-summary.js";
+import { PartitionState } from "../../core/broker/partition/partition-state.js";
+import { reportsOfPartition } from "../../core/broker/queues/queue-report.js";
+import { earliestOffset } from "../../core/broker/readable-range.js";
+import { retentionIdleUntilMs } from "../../core/broker/retention/retention-job.js";
+import { isFit } from "../../core/cluster/is-avoided.js";
+import type { TargetConfiguration } from "../../core/cluster/metadata/metadata-state.js";
+import { ownsTopic } from "../../core/cluster/queue-info.js";
+import { planConfiguration } from "../../core/cluster/reconcile-plan.js";
+import type { LocalReplica } from "../../core/replica/replica.js";
+import type { Parking } from "../../core/replica/replica-ports.js";
+import { brokersOnly } from "../routing/needs.js";
+import type { AskBroker } from "../routing/peers/peer-call.js";
+import type { GroupLags } from "../statistics/group-lags.js";
+import { basisOf } from "./parking-basis.js";
+import { LEAD_MS, type ParkingParts } from "./parking-parts.js";
+
+export interface ParkerOptions extends ParkingParts {
+  readonly dataPlane: Pick<LocalDataPlane, "isWatched" | "queues">;
+  readonly lags: Pick<GroupLags, "summarize">;
+  readonly targetOf: (id: ReplicaSetId) => TargetConfiguration | undefined;
+  /** `openReplicasMax` changes with the cluster's compatibility. */
+  readonly settings: { readonly openReplicasMax: number; readonly idleMs: number };
+}
+
+interface Proposal {
+  readonly id: ReplicaSetId;
+  readonly parking: Parking;
+}
+
+const ROUND_MS_MAX = 1_000;
+const REQUEST_MS = 5_000;
+/** With the largest summaries, a request stays far below the limit of a message. */
+const PARTITIONS_PER_REQUEST = 128;
+const SUMMARY_BYTES_MAX = 8_192;
+/** A partition that could not be parked is left alone for this many idle times. */
+const RETRY_IDLE_TIMES = 10;
+
+/**
+ * Parks the partitions that this broker leads, beginning with those that have been idle for longest, while it has too
+ * many open replicas. The followers are parked first, with the leader's row. Has no timer below the limit.
+ */
+export class Parker {
+  readonly #options: ParkerOptions;
+  readonly #askToPark: AskBroker<{ readonly proposals: readonly Proposal[] }, readonly ReplicaSetId[]>;
+  readonly #retryMs = new WeakMap<LocalReplica, number>();
+  readonly #parkings: Counter;
+  #timer: Timer | undefined;
+  #state: "new" | "running" | "stopped" = "new";
+
+  constructor(options: ParkerOptions) {
+    this.#options = options;
+    this.#parkings = options.metrics.counter("quire_replicas_parked_total", {});
+    this.#askToPark = options.peers.defineForBrokers({
+      kind: "park",
+      feature: features.parking,
+      writes: true,
+      needs: brokersOnly,
+      answer: ({ proposals }) => proposals.flatMap((proposal) => (this.#parkFollower(proposal) ? proposal.id : [])),
+    });
+  }
+
+  start(): void {
+    this.#state = "running";
+    this.#options.replicas.watchAll({ changed: () => this.#planRound(), removed: () => undefined });
+    this.#options.view.watch(() => this.#planRound());
+    this.#planRound();
+  }
+
+  stop(): void {
+    this.#state = "stopped";
+    this.#timer?.cancel();
+  }
+
+  /** The replica of the cluster metadata does not count. */
+  get #excess(): number {
+    return this.#options.replicas.size - 1 - this.#options.settings.openReplicasMax;
+  }
+
+  #planRound(): void {
+    if (this.#timer !== undefined || this.#excess <= 0 || this.#state !== "running") return;
+    const { clock, settings } = this.#options;
+    this.#timer = clock.after(Math.min(ROUND_MS_MAX, settings.idleMs), async () => {
+      await this.#round();
+      this.#timer = undefined;
+      this.#planRound();
+    });
+  }
+
+  async #round(): Promise<void> {
+    const { replicas, lane } = this.#options;
+    if (!this.#mayPark()) return;
+    let led = 0;
+    const idle: LocalReplica[] = [];
+    await lane.each([...replicas.all()], (replica) => {
+      if (!replica.serving || replica.replicaSetId === METADATA_REPLICA_SET) return;
+      led += 1;
+      if (this.#isIdle(replica) && !this.#isLeftAlone(replica)) idle.push(replica);
+    });
+    // The leaders on other brokers remove their share of the excess.
+    const share = Math.ceil((this.#excess * led) / Math.max(1, replicas.size - 1));
+    const chosen = idle.sort((a, b) => a.usedMs - b.usedMs).slice(0, Math.max(0, share));
+    while (chosen.length > 0 && this.#mayPark()) await this.#parkAll(chosen.splice(0, PARTITIONS_PER_REQUEST));
+  }
+
+  #mayPark(): boolean {
+    const { view } = this.#options;
+    const isCurrent = view.ready && view.controller !== undefined && supports(view, features.parking);
+    return this.#state === "running" && isCurrent && isFit(view, view.self);
+  }
+
+  #isIdle(replica: LocalReplica): boolean {
+    const { clock, settings, dataPlane } = this.#options;
+    const isUnused = clock.monotonicMs() - replica.usedMs >= settings.idleMs;
+    return isUnused && replica.isSettled && !dataPlane.isWatched(replica.replicaSetId);
+  }
+
+  #isLeftAlone(replica: LocalReplica): boolean {
+    return this.#options.clock.monotonicMs() < (this.#retryMs.get(replica) ?? 0);
+  }
+
+  async #parkAll(leaders: readonly LocalReplica[]): Promise<void> {
+    const { view, clock, lane, settings } = this.#options;
+    const planned: { readonly leader: LocalReplica; readonly parking: Parking }[] = [];
+    for (const leader of leaders) {
+      await lane.turn();
+      this.#retryMs.set(leader, clock.monotonicMs() + RETRY_IDLE_TIMES * settings.idleMs);
+      const parking = await this.#rowOf(leader);
+      if (parking !== undefined) planned.push({ leader, parking });
+    }
+    const asked = planned.flatMap(({ leader, parking }) =>
+      leader.configuration.voters.flatMap(({ nodeId }) =>
+        nodeId === view.self ? [] : { nodeId, proposal: { id: leader.replicaSetId, parking } },
+      ),
+    );
+    const refusals = await Promise.all(
+      [...groupBy(asked, ({ nodeId }) => nodeId)].map(([nodeId, own]) =>
+        this.#refusedAt(
+          nodeId,
+          own.map(({ proposal }) => proposal),
+        ),
+      ),
+    );
+    const refused = new Set(refusals.flat());
+    // If the leader stays, its next message opens the followers again.
+    const closing = planned.map(({ leader, parking }) => {
+      const isSame = this.#idleUntilMs(leader) >= (parking.dueMs ?? Number.POSITIVE_INFINITY);
+      return isSame && !refused.has(leader.replicaSetId) ? this.#park(leader, parking) : undefined;
+    });
+    await Promise.all(closing);
+  }
+
+  async #refusedAt(nodeId: NodeId, proposals: readonly Proposal[]): Promise<ReplicaSetId[]> {
+    const call = ownCall(countdown(this.#options.clock, REQUEST_MS));
+    const parked = new Set(await this.#askToPark(nodeId, { proposals }, call).catch(() => []));
+    return proposals.flatMap(({ id }) => (parked.has(id) ? [] : id));
+  }
+
+  /** Returns undefined if the partition must stay open. */
+  async #rowOf(leader: LocalReplica): Promise<Parking | undefined> {
+    const { dataPlane, lags, clock, time, settings } = this.#options;
+    const basis = basisOf(this.#options, leader.replicaSetId);
+    if (basis === undefined || !leader.serving) return undefined;
+    const groups = dataPlane.queues.reconciled(leader);
+    const dueMs = this.#idleUntilMs(leader);
+    if (dueMs < time.now().latestMs + LEAD_MS + 2 * settings.idleMs) return undefined;
+    const { term, log, highWatermark: endOffset } = leader;
+    const row = { term, lastIndex: log.lastIndex, startOffset: earliestOffset(leader), endOffset, logBytes: log.bytes };
+    const atMs = clock.wallMs();
+    // After a failed read, the partition stays open, where its damage is handled.
+    const counted = await Promise.all([lags.summarize(leader), groups && reportsOfPartition(groups)]).catch(
+      () => undefined,
+    );
+    if (counted === undefined) return undefined;
+    const [ofConsumers, queues = []] = counted;
+    const summary = encodeSummary({ atMs, lags: ofConsumers, queues });
+    if ((summary?.length ?? 0) > SUMMARY_BYTES_MAX) return undefined;
+    return { ...row, basis, dueMs: Number.isFinite(dueMs) ? dueMs : undefined, summary };
+  }
+
+  /** Returns the cluster time before which a partition needs no leader; 0 if it needs one now. */
+  #idleUntilMs(leader: LocalReplica): number {
+    const { view, queues, targetOf, time } = this.#options;
+    const { replicaSetId: id, replicaId, configuration, machine, log } = leader;
+    const topic = view.partitionOf(id)?.topic;
+    const target = targetOf(id);
+    if (topic === undefined || target === undefined || !leader.serving || !this.#isIdle(leader)) return 0;
+    if (!(machine instanceof PartitionState && machine.mayPark) || configuration.learners.length > 0) return 0;
+    if (planConfiguration(configuration, target, () => false).kind !== "done") return 0;
+    const followers = configuration.voters.filter((voter) => voter.replicaId !== replicaId);
+    if (!followers.every((each) => isFit(view, each.nodeId) && leader.matchOf(each.replicaId) === log.lastIndex))
+      return 0;
+    const retained = {
+      replica: leader,
+      settings: topic.settings,
+      isQueue: queues().groupsOf(topic.name).some(ownsTopic),
+    };
+    return Math.min(leader.leadership.idleUntilMs(), retentionIdleUntilMs(retained, time.now()));
+  }
+
+  #parkFollower({ id, parking }: Proposal): boolean {
+    const { replicas } = this.#options;
+    const known = replicas.parked.get(id)?.parking;
+    if (known !== undefined) return known.term === parking.term && known.lastIndex === parking.lastIndex;
+    const replica = replicas.get(id);
+    if (replica?.role !== "follower" || !this.#mayPark() || !this.#isIdle(replica)) return false;
+    return this.#park(replica, { ...parking, logBytes: replica.log.bytes }) !== undefined;
+  }
+
+  /** Returns undefined if the replica or the metadata differs from the row. */
+  #park(replica: LocalReplica, parking: Parking): Promise<void> | undefined {
+    const { replicas, logger } = this.#options;
+    const { replicaSetId, term, log } = replica;
+    if (term !== parking.term || log.lastIndex !== parking.lastIndex || this.#state !== "running") return undefined;
+    if (basisOf(this.#options, replicaSetId) !== parking.basis) return undefined;
+    const closed = replicas.park(replica, parking);
+    if (closed !== undefined) this.#parkings.add();
+    return closed?.catch((error: unknown) => {
+      logger.warn({ replicaSetId, error }, "could not park a replica; it is opened again");
+      replicas.parked.onNeeded(replicaSetId);
+    });
+  }
+}

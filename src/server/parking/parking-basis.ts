@@ -1,0 +1,44 @@
+/** Which partitions may be parked, as far as the cluster metadata decides that. Pure. */
+import { crc32 } from "node:zlib";
+import type { ReplicaSetId } from "../../base/ids.js";
+import { sortedJson } from "../../base/sorted-json.js";
+import { compactionOf } from "../../base/topics/cleanup.js";
+import { isCompanion } from "../../base/topics/companion-topic.js";
+import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
+import type { QueueGroupInfo, QueuesView } from "../../core/cluster/queue-info.js";
+import type { ClusterView, TopicInfo } from "../../core/cluster/view.js";
+
+export interface BasisSource {
+  readonly view: Pick<ClusterView, "partitionOf" | "clusterId">;
+  readonly queues: () => QueuesView;
+  /** The settings of this broker from which due times follow. */
+  readonly settingsKey: () => string;
+}
+
+const checksums = new WeakMap<QueueGroupInfo, number>();
+
+/**
+ * Returns a checksum of all metadata on which the row of a parked partition depends. The partition is opened when it
+ * changes. Undefined if the partition must stay open.
+ */
+export function basisOf({ view, queues, settingsKey }: BasisSource, id: ReplicaSetId): number | undefined {
+  const found = view.partitionOf(id);
+  if (found === undefined || !mayPark(found.topic) || found.partition.move !== undefined) return undefined;
+  const { name, version } = found.topic;
+  if (queues().schedulesOf(name).length > 0) return undefined;
+  const groups = queues().groupsOf(name).map(checksumOf).sort();
+  const members = found.partition.replicas.map(({ replicaId }) => replicaId);
+  return crc32(`${view.clusterId} ${version} ${members} ${groups} ${settingsKey()}`);
+}
+
+/** These kinds of topics have work that depends on other partitions, or on an object store. */
+function mayPark({ name, settings, growths, isReadOnly }: TopicInfo): boolean {
+  if (isInternalTopic(name) || isCompanion(name) || growths !== undefined || isReadOnly) return false;
+  return settings.tiered === undefined && compactionOf(settings) === undefined;
+}
+
+function checksumOf(group: QueueGroupInfo): number {
+  const checksum = checksums.get(group) ?? crc32(sortedJson(group));
+  checksums.set(group, checksum);
+  return checksum;
+}

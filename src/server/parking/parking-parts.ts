@@ -1,0 +1,20 @@
+import type { Clock, ClusterTime, Logger, Metrics } from "../../base/ports.js";
+import type { Lane } from "../../base/scheduler/scheduler.js";
+import type { LocalView } from "../../core/cluster/local-view.js";
+import type { LocalReplicaManager } from "../../core/replica/replica-manager.js";
+import type { Peers } from "../routing/peers/peers.js";
+import type { BasisSource } from "./parking-basis.js";
+
+export interface ParkingParts extends BasisSource {
+  readonly view: LocalView;
+  readonly replicas: LocalReplicaManager;
+  readonly peers: Peers;
+  readonly clock: Clock;
+  readonly time: ClusterTime;
+  readonly lane: Lane;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
+
+/** A partition is opened this long before its work is due, which leaves time for its election. */
+export const LEAD_MS = 1_000;

@@ -1,0 +1,222 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
+import type { CreateTopicOptions, Topic } from "../../../src/client/index.js";
+import type { SimBroker } from "../run/sim-broker.js";
+import { GROUP, Scenario, type ScenarioClient } from "./scenario.js";
+
+const SECOND_MS = 1_000;
+const MINUTE_MS = 60 * SECOND_MS;
+const FLAGS = { "parking-open-replicas-max": "0", "parking-idle-ms": "1000" };
+
+const parking = (script: Parameters<typeof Scenario.run>[0], topic: CreateTopicOptions = {}, flags = {}) =>
+  Scenario.run(script, topic, { flags: { ...FLAGS, ...flags }, measures: true, keepsGroups: true });
+
+const rowOf = (broker: SimBroker | undefined, { topic }: ScenarioClient, partition = 0) => {
+  const id = broker?.routing?.view.partition({ topic: topic.name, partition })?.replicaSetId;
+  return id === undefined ? undefined : broker?.replicas?.parked.get(id)?.parking;
+};
+
+const untilParked = (scenario: Scenario, client: ScenarioClient): Promise<void> =>
+  scenario.until(() => scenario.brokers.every((broker) => rowOf(broker, client) !== undefined));
+
+const standInOf = async (scenario: Scenario, { topic }: ScenarioClient): Promise<SimBroker> => {
+  const nodeId = (await topic.describe()).partitionStates[0]?.leader;
+  return scenario.brokers.find((broker) => broker.nodeId === nodeId) ?? assert.fail("a broker stands in");
+};
+
+async function restartAll(scenario: Scenario): Promise<void> {
+  for (const broker of scenario.brokers) broker.process?.die();
+  for (const broker of scenario.brokers) broker.start();
+  await scenario.until(() => scenario.controller && scenario.brokers.every(({ isRunning }) => isRunning));
+  await scenario.sleep(SECOND_MS);
+}
+
+async function valuesOf(topic: Topic<number>): Promise<number[]> {
+  const values: number[] = [];
+  for await (const { value } of topic.read({ from: "earliest", to: "latest" })) values.push(value);
+  return values;
+}
+
+test("an idle partition is parked on all brokers, and takes its next records in order without a timeout", () =>
+  parking(async (scenario, client) => {
+    await client.topic.send(0);
+    await untilParked(scenario, client);
+    const beganMs = scenario.nowMs;
+    await Promise.all([1, 2, 3].map((value) => client.topic.send(value)));
+    assert.ok(scenario.nowMs - beganMs < 200, `it took ${scenario.nowMs - beganMs} ms`);
+    await untilParked(scenario, client);
+    assert.deepEqual(await valuesOf(client.topic), [0, 1, 2, 3]);
+  }));
+
+test("below the limit, and with the defaults of 0.4, nothing is parked", async () => {
+  for (const flags of [{ "parking-open-replicas-max": "1" }, { compatibility: "0.4" }])
+    await Scenario.run(
+      async (scenario) => {
+        await scenario.sleep(MINUTE_MS);
+        assert.deepEqual(
+          scenario.brokers.map(({ replicas }) => replicas?.parked.size),
+          [0, 0, 0],
+        );
+        const limits = scenario.brokers.map(({ running }) => running?.config.parking.openReplicasMax);
+        assert.deepEqual(limits, Array(3).fill("compatibility" in flags ? 1_000_000 : 1));
+      },
+      {},
+      { flags },
+    );
+});
+
+test("after all brokers are killed, a parked partition stays closed, counts as healthy, and serves", () =>
+  parking(async (scenario, client) => {
+    await client.topic.send(0);
+    await untilParked(scenario, client);
+    const { term } = rowOf(scenario.brokers[0], client) ?? assert.fail();
+    await restartAll(scenario);
+    await scenario.sleep(20 * SECOND_MS);
+    const { partitionStates } = await client.topic.describe({ replicaStates: true });
+    assert.deepEqual(
+      partitionStates[0]?.replicaStates?.map(({ condition }) => condition),
+      Array(3).fill("complete"),
+    );
+    assert.deepEqual(
+      (await client.quire.status()).problems.map(({ kind }) => kind),
+      ["BROKER_INSECURE"],
+    );
+    for (const broker of scenario.brokers) {
+      assert.deepEqual(
+        [...(broker.replicas?.all() ?? [])].map((each) => each.replicaSetId),
+        [METADATA_REPLICA_SET],
+      );
+      assert.equal(rowOf(broker, client)?.term, term);
+    }
+    await client.topic.send(1);
+    assert.deepEqual(await valuesOf(client.topic), [0, 1]);
+  }));
+
+test("the death of a stand-in causes no election, and a broker that has missed records gets them without a client", () =>
+  parking(async (scenario, client) => {
+    await untilParked(scenario, client);
+    const first = await standInOf(scenario, client);
+    first.process?.die();
+    await scenario.sleep(10 * SECOND_MS);
+    const second = await standInOf(scenario, client);
+    assert.notEqual(second, first);
+    assert.notEqual(rowOf(second, client), undefined);
+    await client.topic.send(0);
+    await scenario.sleep(MINUTE_MS);
+    assert.equal(rowOf(second, client), undefined, "a partition with a missing member stays open");
+    first.start();
+    await scenario.until(() => rowOf(first, client)?.endOffset === 1);
+  }));
+
+test("lists show the jobs and lags of a parked partition after a restart, and do not open it", () =>
+  parking(async (scenario, client) => {
+    const { topic, queue, quire } = client;
+    await queue.create();
+    await topic.sendAll([0, 1, 2]);
+    let consumed = 0;
+    const consumer = await topic.consume("readers", () => void consumed++, { from: "earliest" });
+    await scenario.until(() => consumed === 3);
+    await consumer.close();
+    await topic.send(3);
+    await untilParked(scenario, client);
+    const row = rowOf(scenario.brokers[0], client);
+    await restartAll(scenario);
+    await scenario.sleep(20 * SECOND_MS);
+    const { waiting, oldestWaitingMs } = await queue.describe();
+    assert.equal(waiting, 4);
+    assert.ok(oldestWaitingMs > 20 * SECOND_MS);
+    const { items: groups } = await quire.statistics().groups();
+    assert.deepEqual(
+      groups.map(({ lagRecords }) => lagRecords),
+      [1],
+    );
+    const { items: queues } = await quire.statistics().queues();
+    assert.deepEqual(
+      queues.map((each) => each.waiting),
+      [4],
+    );
+    assert.deepEqual(rowOf(scenario.brokers[0], client), row);
+  }));
+
+test("a worker opens a parked partition and keeps it open", () =>
+  parking(async (scenario, client) => {
+    await client.queue.create();
+    await client.topic.send(0);
+    await untilParked(scenario, client);
+    const done: unknown[] = [];
+    const worker = await client.topic.work(GROUP, (value) => void done.push(value));
+    await scenario.until(() => done.length === 1, 2 * SECOND_MS);
+    await scenario.sleep(MINUTE_MS);
+    assert.equal(rowOf(scenario.brokers[0], client), undefined);
+    await worker.close();
+    await untilParked(scenario, client);
+  }));
+
+test("a job expires on time in a parked partition whose stand-in has died", () =>
+  parking(async (scenario, client) => {
+    await client.queue.create();
+    const sentMs = scenario.nowMs;
+    await client.topic.send(0, { expiresAt: new Date(sentMs + 2 * MINUTE_MS) });
+    await untilParked(scenario, client);
+    (await standInOf(scenario, client)).process?.die();
+    await scenario.sleep(sentMs + 2 * MINUTE_MS - 5 * SECOND_MS - scenario.nowMs);
+    const countRows = (): number => scenario.brokers.filter((broker) => rowOf(broker, client)).length;
+    assert.equal(countRows(), 2);
+    await scenario.sleep(7 * SECOND_MS);
+    assert.equal(countRows(), 0);
+    assert.equal((await client.queue.describe()).totals.expired, 1);
+  }));
+
+test("retention empties a parked partition on time, and at once when it is lowered", () =>
+  parking(
+    async (scenario, client) => {
+      const isEmptyAt = (offset: number) => (): boolean =>
+        scenario.brokers.every((broker) => rowOf(broker, client)?.startOffset === offset);
+      await client.topic.send(0);
+      await untilParked(scenario, client);
+      await scenario.sleep(4 * MINUTE_MS);
+      assert.equal(rowOf(scenario.brokers[0], client)?.startOffset, 0);
+      await scenario.until(isEmptyAt(1), 7 * MINUTE_MS);
+      await client.topic.send(1);
+      await untilParked(scenario, client);
+      await client.topic.update({ settings: { retentionMs: SECOND_MS } });
+      await scenario.until(isEmptyAt(2), MINUTE_MS);
+    },
+    { settings: { retentionMs: 5 * MINUTE_MS } },
+  ));
+
+test("a broker with a new disk gets the records of a parked partition without a client", () =>
+  parking(async (scenario, client) => {
+    await client.topic.send(0);
+    await untilParked(scenario, client);
+    const broker = scenario.brokers[2] ?? assert.fail();
+    broker.process?.die();
+    broker.disk.wipe();
+    broker.start();
+    await scenario.until(() => rowOf(broker, client)?.endOffset === 1);
+  }));
+
+test("a deleted topic leaves no rows, also on a broker that was away", () =>
+  parking(async (scenario, client) => {
+    await untilParked(scenario, client);
+    scenario.brokers[2]?.process?.die();
+    await client.topic.delete();
+    scenario.brokers[2]?.start();
+    await scenario.until(() =>
+      scenario.brokers.every(
+        ({ replicas, routing }) => replicas?.parked.size === 0 && routing?.view.hasParked === false,
+      ),
+    );
+  }));
+
+test("a partition without a quorum of brokers has no stand-in", () =>
+  parking(async (scenario, client) => {
+    await untilParked(scenario, client);
+    const [survivor, ...others] = scenario.brokers;
+    for (const broker of others) broker.process?.die();
+    await scenario.sleep(5 * SECOND_MS);
+    const { view } = survivor?.routing ?? assert.fail();
+    const { replicaSetId } = view.partition({ topic: client.topic.name, partition: 0 }) ?? assert.fail();
+    assert.equal(view.standIn?.(replicaSetId), undefined);
+  }));
