@@ -18,7 +18,7 @@ Measures scenarios with three real brokers on this machine. Each takes one to a 
   --seconds N        Length of a turn. Default: that of the scenario
   --warm-up N        Seconds of load before the measurement. Default: that of the scenario
   --devices N        Connections of mqtt-idle, or sessions and retained names of mqtt-fleet
-  --partitions N     Partitions of small-partitions, or queues of many-queues
+  --partitions N     Partitions of small-partitions and parked-partitions, or queues of many-queues
   --megabytes N      History of tiered-read and tiered-replace
   --objects N        Objects of tiered-objects
   --folder-store     Let tiered-produce and tiered-replace upload to a folder instead of MinIO

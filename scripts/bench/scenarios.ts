@@ -13,6 +13,7 @@ import { manyQueues } from "./loads/many-queues.js";
 import { mqttFanOut, mqttFleet, mqttIdle, mqttPairs, mqttPublish } from "./loads/mqtt.js";
 import { compaction, grow, growth, rollingRestart, scrape } from "./loads/operations.js";
 import { overload } from "./loads/overload.js";
+import { parkedPartitions } from "./loads/parked-partitions.js";
 import { lacksPython, PYTHON_PARTS, pythonJobs } from "./loads/python-jobs.js";
 import {
   catchUp,
@@ -219,6 +220,10 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     "small-partitions": {
       title: "What a small partition costs each replica, from its creation to its deletion (default: 1,000)",
       load: smallPartitions,
+    },
+    "parked-partitions": {
+      title: "Partitions with one record each rest, and all brokers are killed and started (default: 50,000)",
+      load: parkedPartitions,
     },
     "many-queues": {
       title: "AMQP queues are declared and get fan-out messages, beside a bystander (default: 2,000)",

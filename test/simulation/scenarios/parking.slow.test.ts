@@ -3,9 +3,8 @@ import { test } from "node:test";
 import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
 import type { CreateTopicOptions, Topic } from "../../../src/client/index.js";
 import type { SimBroker } from "../run/sim-broker.js";
-import { GROUP, Scenario, type ScenarioClient } from "./scenario.js";
+import { GROUP, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 
-const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;
 const FLAGS = { "parking-open-replicas-max": "0", "parking-idle-ms": "1000" };
 
@@ -26,6 +25,8 @@ const standInOf = async (scenario: Scenario, { topic }: ScenarioClient): Promise
 };
 
 async function restartAll(scenario: Scenario): Promise<void> {
+  // The rows reach the disks a moment after the replicas are closed.
+  await scenario.sleep(SECOND_MS);
   for (const broker of scenario.brokers) broker.process?.die();
   for (const broker of scenario.brokers) broker.start();
   await scenario.until(() => scenario.controller && scenario.brokers.every(({ isRunning }) => isRunning));
@@ -153,19 +154,20 @@ test("a worker opens a parked partition and keeps it open", () =>
     await untilParked(scenario, client);
   }));
 
-test("a job expires on time in a parked partition whose stand-in has died", () =>
+test("a delayed job is due on time in a parked partition whose stand-in has died", () =>
   parking(async (scenario, client) => {
     await client.queue.create();
     const sentMs = scenario.nowMs;
-    await client.topic.send(0, { expiresAt: new Date(sentMs + 2 * MINUTE_MS) });
+    await client.topic.send(0, { delayMs: 2 * MINUTE_MS });
     await untilParked(scenario, client);
     (await standInOf(scenario, client)).process?.die();
     await scenario.sleep(sentMs + 2 * MINUTE_MS - 5 * SECOND_MS - scenario.nowMs);
     const countRows = (): number => scenario.brokers.filter((broker) => rowOf(broker, client)).length;
+    assert.equal((await client.queue.describe()).delayed, 1);
     assert.equal(countRows(), 2);
     await scenario.sleep(7 * SECOND_MS);
     assert.equal(countRows(), 0);
-    assert.equal((await client.queue.describe()).totals.expired, 1);
+    assert.equal((await client.queue.describe()).waiting, 1);
   }));
 
 test("retention empties a parked partition on time, and at once when it is lowered", () =>

@@ -59,9 +59,14 @@ export class ScenarioQueue {
 
   async publish(
     values: readonly number[],
-    { priority, delayMs = 0, through }: { priority?: number; delayMs?: number; through?: SimBroker } = {},
+    {
+      priority,
+      expiration,
+      delayMs = 0,
+      through,
+    }: { priority?: number; expiration?: string; delayMs?: number; through?: SimBroker } = {},
   ): Promise<void> {
-    const properties = priority === undefined ? {} : { priority };
+    const properties = { ...(priority !== undefined && { priority }), ...(expiration && { expiration }) };
     const messages = values.map((value) => ({
       message: { exchange: "", routingKey: this.#at.name, properties, body: Buffer.from(String(value)) },
       delayMs,

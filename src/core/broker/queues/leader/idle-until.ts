@@ -1,6 +1,7 @@
 /** Decides for how long the queue groups of a partition can do without a leader. */
 import { isAbandonable } from "../../../../base/queues/abandonment-rules.js";
 import type { Dispatcher } from "../dispatch/dispatcher.js";
+import { expiresByItself } from "../dispatch/expires-by-itself.js";
 import { needsTicks } from "../dispatch/rest-rules.js";
 import { type Mark, readPage } from "../state/marks.js";
 import { UNDELAYED_MARKS_MAX } from "../state/note-jobs.js";
@@ -17,12 +18,16 @@ export function queuesIdleUntilMs(
   const hasWork = state.jobIds.size + state.idEffects.owed.size > 0 || state.flows?.isEmpty === false;
   if (hasWork || state.flowEntries.hasBacklog || state.marks.offsets.size > MARKS_MAX) return 0;
   for (const dispatcher of dispatchers.values()) if (isInUse(dispatcher)) return 0;
+  // In other groups, a job expires when a worker would get it.
+  const expires = [...dispatchers.values()].some(
+    ({ consumers, group }) => consumers !== undefined || expiresByItself(partition.replica, group.info.settings),
+  );
   const nowMs = services.nowMs();
   let untilMs = Number.POSITIVE_INFINITY;
   const visit = ({ offset, isDelayed, timeMs, expiresMs }: Mark): void => {
     if (!state.isAwaited(offset)) return;
     if (isDelayed && timeMs > nowMs) untilMs = Math.min(untilMs, timeMs);
-    if (expiresMs > 0 && dispatchers.size > 0) untilMs = Math.min(untilMs, expiresMs);
+    if (expiresMs > 0 && expires) untilMs = Math.min(untilMs, expiresMs);
   };
   for (const page of state.marks.pages) readPage(page, page.from, page.to, visit);
   return untilMs;
