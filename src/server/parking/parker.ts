@@ -39,12 +39,14 @@ const REQUEST_MS = 5_000;
 /** With the largest summaries, a request stays far below the limit of a message. */
 const PARTITIONS_PER_REQUEST = 128;
 const SUMMARY_BYTES_MAX = 8_192;
+/** After this many idle times, a partition is parked although there is room for it, which shortens the next start. */
+const LONG_IDLE_TIMES = 100;
 /** A partition that could not be parked is left alone for this many idle times. */
 const RETRY_IDLE_TIMES = 10;
 
 /**
  * Parks the partitions that this broker leads, beginning with those that have been idle for longest, while it has too
- * many open replicas. The followers are parked first, with the leader's row. Has no timer below the limit.
+ * many open replicas. The followers are parked first, with the leader's row. A broker with few replicas has no timer.
  */
 export class Parker {
   readonly #options: ParkerOptions;
@@ -84,8 +86,8 @@ export class Parker {
   }
 
   #planRound(): void {
-    if (this.#timer !== undefined || this.#excess <= 0 || this.#state !== "running") return;
-    const { clock, settings } = this.#options;
+    const { clock, settings, replicas } = this.#options;
+    if (this.#timer !== undefined || this.#excess + replicas.parked.size <= 0 || this.#state !== "running") return;
     this.#timer = clock.after(Math.min(ROUND_MS_MAX, settings.idleMs), async () => {
       await this.#round();
       this.#timer = undefined;
@@ -94,7 +96,7 @@ export class Parker {
   }
 
   async #round(): Promise<void> {
-    const { replicas, lane } = this.#options;
+    const { replicas, lane, clock, settings } = this.#options;
     if (!this.#mayPark()) return;
     let led = 0;
     const idle: LocalReplica[] = [];
@@ -105,7 +107,10 @@ export class Parker {
     });
     // The leaders on other brokers remove their share of the excess.
     const share = Math.ceil((this.#excess * led) / Math.max(1, replicas.size - 1));
-    const chosen = idle.sort((a, b) => a.usedMs - b.usedMs).slice(0, Math.max(0, share));
+    const longAgoMs = clock.monotonicMs() - LONG_IDLE_TIMES * settings.idleMs;
+    const chosen = idle
+      .sort((a, b) => a.usedMs - b.usedMs)
+      .filter(({ usedMs }, at) => at < share || usedMs < longAgoMs);
     while (chosen.length > 0 && this.#mayPark()) await this.#parkAll(chosen.splice(0, PARTITIONS_PER_REQUEST));
   }
 

@@ -67,6 +67,20 @@ test("below the limit, and with the defaults of 0.4, nothing is parked", async (
     );
 });
 
+test("above the limit, the partition that was used last stays open until it has been idle for long", () =>
+  parking(
+    async (scenario, client) => {
+      await client.topic.send(0, { partition: 3 });
+      await scenario.sleep(30 * SECOND_MS);
+      const countOpen = (): number => (scenario.brokers[0]?.replicas?.size ?? 0) - 1;
+      assert.ok(countOpen() > 0 && countOpen() <= 6, `${countOpen()} replicas are open`);
+      assert.equal(rowOf(scenario.brokers[0], client, 3), undefined);
+      await scenario.until(() => countOpen() === 0, 2 * MINUTE_MS);
+    },
+    { partitions: 12 },
+    { "parking-open-replicas-max": "6" },
+  ));
+
 test("after all brokers are killed, a parked partition stays closed, counts as healthy, and serves", () =>
   parking(async (scenario, client) => {
     await client.topic.send(0);
