@@ -67,8 +67,12 @@ export class FaultyStore implements ReplicaStore {
     return this.#write(() => this.disk.saveSnapshot(id, snapshot, keep));
   }
 
-  logPages(): Promise<ReadonlyMap<string, readonly Buffer[]>> {
-    return this.#read(() => this.disk.logPages());
+  hasLogPages(logKey: string): boolean {
+    return this.disk.hasLogPages(logKey);
+  }
+
+  logPages(only?: string): Promise<ReadonlyMap<string, readonly Buffer[]>> {
+    return this.#read(() => this.disk.logPages(only));
   }
 
   saveLogPages(logKey: string, changes: readonly PageChange[]): Promise<void> {

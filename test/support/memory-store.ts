@@ -49,7 +49,11 @@ export class MemoryStore implements ReplicaStore {
     this.#snapshots.set(id, [...kept, snapshot]);
   }
 
-  async logPages(): Promise<ReadonlyMap<string, readonly Buffer[]>> {
+  hasLogPages(logKey: string): boolean {
+    return this.#pages.has(logKey);
+  }
+
+  async logPages(_only?: string): Promise<ReadonlyMap<string, readonly Buffer[]>> {
     return new Map(this.#pages);
   }
 

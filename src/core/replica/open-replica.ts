@@ -41,6 +41,8 @@ export interface LogFactory {
   /** Moves a closed log to another folder, and returns that folder. */
   setAside(record: ReplicaRecord): Promise<string>;
   delete(record: ReplicaRecord): Promise<void>;
+  /** Frees what is kept for the log of a parked replica. */
+  unload?(record: ReplicaRecord): Promise<void>;
 }
 
 export interface OpenOptions {

@@ -191,7 +191,11 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
 
   /** Learns the parked replicas from the disk. The others, and those that `isIntact` refuses, must be opened. */
   async loadParked(isIntact: (record: ReplicaRecord) => boolean): Promise<void> {
-    for (const record of await this.#known.all()) if (isParked(record) && isIntact(record)) this.parked.add(record);
+    for (const record of await this.#known.all()) {
+      if (!isParked(record) || !isIntact(record)) continue;
+      this.parked.add(record);
+      await this.#options.logs.unload?.(record);
+    }
   }
 
   /** Closes a settled replica at once, and keeps its row until the next `start`. Returns undefined if it is busy. */
@@ -204,10 +208,12 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     this.#logSettings.delete(replicaSetId);
     const closed = this.#close(replicaSetId);
     this.parked.add(row);
-    return this.#track(
-      replicaSetId,
-      closed.then(() => this.#known.save(row)),
-    );
+    const save = async (): Promise<void> => {
+      await closed;
+      await this.#options.logs.unload?.(row);
+      await this.#known.save(row);
+    };
+    return this.#track(replicaSetId, save());
   }
 
   /** Campaigns without waiting for a leader, which a replica that was parked cannot have. */

@@ -79,8 +79,10 @@ export interface ReplicaStore {
    */
   saveSnapshot(replicaSetId: ReplicaSetId, snapshot: Snapshot, keep: readonly LogIndex[]): Promise<void>;
 
-  /** Returns the pages of all small logs in ascending order, by log key. */
-  logPages(): Promise<ReadonlyMap<string, readonly Buffer[]>>;
+  /** Returns the pages of all small logs, or only of one, in ascending order and by log key. */
+  logPages(only?: string): Promise<ReadonlyMap<string, readonly Buffer[]>>;
+  /** Needs no IO. */
+  hasLogPages(logKey: string): boolean;
   /** Atomically changes pages of a small log. Resolves when they are on disk. */
   saveLogPages(logKey: string, changes: readonly PageChange[]): Promise<void>;
 

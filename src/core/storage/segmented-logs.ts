@@ -26,7 +26,10 @@ interface SegmentedLogsOptions {
   /** The folder that contains a folder for each log. */
   readonly folder: string;
   /** `hardState` distinguishes a new replica from one that has lost its log. */
-  readonly store: Pick<ReplicaStore, "hardState" | "get" | "put" | "replicas" | "logPages" | "saveLogPages">;
+  readonly store: Pick<
+    ReplicaStore,
+    "hardState" | "get" | "put" | "replicas" | "logPages" | "hasLogPages" | "saveLogPages"
+  >;
   /** The entries that the database knows to be in the logs. They reveal files that were put back to an older state. */
   readonly marks?: {
     isAheadOf(record: ReplicaRecord, log: Log): boolean;
@@ -167,13 +170,21 @@ export class SegmentedLogs {
   /** Returns a test for whether a log exists at this moment, without opening any. */
   async existing(): Promise<(record: ReplicaRecord) => boolean> {
     const folders = new Set(await this.#options.files.list(this.#options.folder));
-    await this.#smallLogs.load();
     return (record) => this.isSmall(record) || folders.has(logKeyOf(record));
   }
 
-  /** Whether a log is in the database. Requires an earlier call of `open` or `existing`. */
+  /** Whether a log is in the database. */
   isSmall(record: ReplicaRecord): boolean {
     return this.#smallLogs.has(logKeyOf(record));
+  }
+
+  /**
+   * Frees what is kept for a log that was closed without a failure and stays closed. Its segments have all its entries,
+   * so the journal need not keep its files for it.
+   */
+  async unload(record: ReplicaRecord): Promise<void> {
+    (await this.#openJournal())?.release(record);
+    await this.#smallLogs.unload(logKeyOf(record));
   }
 
   /** Closes the files that the logs share. All logs must be closed first. */

@@ -62,6 +62,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
       logs: {
         open: (record, settings, callbacks) => this.#openLog(options, journal, [record, settings, callbacks]),
         setAside: (record) => options.logs.setAside(record),
+        unload: async (record) => options.logs.unload?.(record),
         delete: async (record) => {
           this.#deleting(record);
           await options.logs.delete(record);
@@ -277,7 +278,8 @@ export class BrokerObserver implements ReplicaManagerObserver {
         await store.saveSnapshot(id, snapshot, keep).catch(this.#writeFailed);
         report(id, (checker, replica) => checker.snapshotsSaved(replica, [snapshot.index, ...keep]));
       },
-      logPages: () => store.logPages(),
+      logPages: (only) => store.logPages(only),
+      hasLogPages: (logKey) => store.hasLogPages(logKey),
       saveLogPages: (logKey, changes) => store.saveLogPages(logKey, changes).catch(this.#writeFailed),
       get: (key) => store.get(key),
       put: (key, value) => store.put(key, value),

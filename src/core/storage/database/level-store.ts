@@ -108,7 +108,12 @@ export class LevelStore implements ReplicaStore {
     await this.#write([...removed.map(del), put(keys.snapshot(id, snapshot.index), ...encodeSnapshot(snapshot))]);
   }
 
-  async logPages(): Promise<ReadonlyMap<string, readonly Buffer[]>> {
+  hasLogPages(logKey: string): boolean {
+    return this.#database.has(keys.logPage(logKey, 0));
+  }
+
+  async logPages(only?: string): Promise<ReadonlyMap<string, readonly Buffer[]>> {
+    if (only !== undefined) return this.#pagesOf(only);
     const logs = new Map<string, Buffer[]>();
     for (const [key, page] of await this.#database.entries("log/")) {
       const logKey = key.slice("log/".length, key.lastIndexOf("."));
@@ -154,6 +159,14 @@ export class LevelStore implements ReplicaStore {
   async close(): Promise<void> {
     await (this.#next ?? this.#running).catch(() => undefined);
     await this.#database.close();
+  }
+
+  async #pagesOf(logKey: string): Promise<ReadonlyMap<string, readonly Buffer[]>> {
+    const reads: Promise<Buffer | undefined>[] = [];
+    while (this.#database.has(keys.logPage(logKey, reads.length)))
+      reads.push(this.#database.get(keys.logPage(logKey, reads.length)));
+    const pages = (await Promise.all(reads)).filter((page) => page !== undefined);
+    return new Map(pages.length === 0 ? [] : [[logKey, pages]]);
   }
 
   #snapshotKeys(id: ReplicaSetId): readonly string[] {

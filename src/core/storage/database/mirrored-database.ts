@@ -128,6 +128,10 @@ export class MirroredDatabase {
   }
 
   /** Returns the keys directly below `prefix`, which must end with a slash, in any order. It reads no disk. */
+  has(key: string): boolean {
+    return this.#content.checksumOf(key) !== undefined;
+  }
+
   keys(prefix: string): string[] {
     return this.#content.keysBelow(prefix);
   }

@@ -119,6 +119,14 @@ export class SmallFolder {
     for (const name of this.names()) this.#unlink(name);
   }
 
+  /** Gives up the room of a folder that is saved and unused. Returns false if it is not. It must not be used after. */
+  async release(): Promise<boolean> {
+    await this.#saved;
+    if (this.#isChanged || this.#isEnded || this.#move !== undefined || this.#opened.length > 0) return false;
+    this.#grow(-this.#bytes);
+    return true;
+  }
+
   /** Resolves when the present files are on disk. */
   save(): Promise<void> {
     if (!this.#isChanged || this.#isEnded) return this.#saved;

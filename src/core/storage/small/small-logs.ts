@@ -14,7 +14,7 @@ interface SmallLogsOptions {
   /** The folder that contains a folder for each log. */
   readonly folder: string;
   readonly logsFolder: SharedFolder;
-  readonly store: Pick<ReplicaStore, "logPages" | "saveLogPages">;
+  readonly store: Pick<ReplicaStore, "logPages" | "hasLogPages" | "saveLogPages">;
   /** The size above which a log gets a folder on the disk, in bytes. */
   readonly logBytesMax: number;
 }
@@ -27,7 +27,6 @@ export class SmallLogs implements Files {
   readonly #parts: SmallFolderParts;
   /** By path. */
   readonly #folders = new Map<string, SmallFolder>();
-  #loading: Promise<void> | undefined;
 
   constructor({ files, folder, logsFolder, store, logBytesMax }: SmallLogsOptions) {
     this.#files = files;
@@ -39,28 +38,28 @@ export class SmallLogs implements Files {
 
   /** Returns the folder of a log if the log is small. Must be called before the files of that log are used. */
   async find(key: string): Promise<SmallFolder | undefined> {
-    await this.load();
-    return this.#folders.get(`${this.#path}/${key}`);
+    const known = this.#folders.get(this.#pathOf(key));
+    if (known !== undefined || !this.#store.hasLogPages(key)) return known;
+    const pages = (await this.#store.logPages(key)).get(key);
+    // Another call may have read it meanwhile.
+    return this.#folders.get(this.#pathOf(key)) ?? (pages && this.#add(key, imageOfPages(pages)));
   }
 
-  /** Reads all small logs from the database, unless that has happened. */
-  load(): Promise<void> {
-    this.#loading ??= this.#load().catch((error: unknown) => {
-      this.#loading = undefined;
-      throw error;
-    });
-    return this.#loading;
-  }
-
-  /** Whether the files of a log, for which `find` was called, are still in memory. */
+  /** Whether a log is small. */
   has(key: string): boolean {
-    return this.#folders.has(`${this.#path}/${key}`);
+    return this.#folders.has(this.#pathOf(key)) || this.#store.hasLogPages(key);
+  }
+
+  /** Frees the memory of a closed log. The next `find` reads it again. */
+  async unload(key: string): Promise<void> {
+    const folder = this.#folders.get(this.#pathOf(key));
+    if (await folder?.release()) this.#folders.delete(this.#pathOf(key));
   }
 
   /** Creates an empty folder for a log that `find` has not found, unless the disk has one or there is no room. */
   async create(key: string): Promise<SmallFolder | undefined> {
     if (!this.#parts.room.holds(NEW_LOG_BYTES)) return undefined;
-    return (await this.#files.list(`${this.#path}/${key}`)) === undefined ? this.#add(key) : undefined;
+    return (await this.#files.list(this.#pathOf(key))) === undefined ? this.#add(key) : undefined;
   }
 
   open(path: string, mode: OpenMode): Promise<OpenFile> {
@@ -146,12 +145,12 @@ export class SmallLogs implements Files {
     return this.#files.space(path);
   }
 
-  async #load(): Promise<void> {
-    for (const [key, pages] of await this.#store.logPages()) this.#add(key, imageOfPages(pages));
+  #pathOf(key: string): string {
+    return `${this.#path}/${key}`;
   }
 
   #add(key: string, image?: Buffer): SmallFolder {
-    const folder = new SmallFolder(this.#parts, { key, path: `${this.#path}/${key}` }, image);
+    const folder = new SmallFolder(this.#parts, { key, path: this.#pathOf(key) }, image);
     this.#folders.set(folder.path, folder);
     return folder;
   }

@@ -1,6 +1,6 @@
 import { MIB } from "../../../base/limits.js";
 
-/** The size of all small logs together. They stay in memory, and a start reads them from the database. */
+/** The size of the small logs of all open replicas together. They stay in memory. */
 const SMALL_LOGS_BYTES_MAX = 64 * MIB;
 /** A log may take this share of the free room. The largest logs therefore move out first when the room gets full. */
 const FREE_SHARE = 1 / 1_024;
