@@ -1,5 +1,4 @@
 /** Brokers park every partition that is idle for a moment, and one client uses a topic rarely enough for that. */
-import { features } from "../../../../src/base/feature-level.js";
 import { text } from "../../../../src/client/index.js";
 import { violation } from "../../checkers/violation.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
@@ -14,7 +13,6 @@ const LOOK_MS = 100;
 export const parkingFeature: Feature = {
   name: "parking",
   alsoOnceIn: 4,
-  oldestLevel: features.parking.level,
   paths: [PARKED, WRITES],
   flags: { "parking-open-replicas-max": "0", "parking-idle-ms": "300" },
   cast,

@@ -29,7 +29,7 @@ const EFFECT_MS = 300;
 const STEP_MS = 2 * CALL_MS;
 /** "The streams that use it end within about a second." */
 const REVOCATION_MS = 1_500;
-/** A broker that is behind may report data as missing, so a loss must show this often after the faults. */
+/** A broker that is behind may report data as missing, so a loss must show this often once there is a controller. */
 const LOOKS_AT_A_LOSS = 5;
 
 /** Returns the values of a topic, also those in other formats. */
@@ -197,7 +197,8 @@ export class PermissionTrial implements Trial {
   async #isLost(data: Data): Promise<boolean> {
     for (let looks = 0; looks < LOOKS_AT_A_LOSS; await this.life.pause(EFFECT_MS)) {
       if (await this.#persist("the data is inspected", () => this.#isIntact(data))) return false;
-      if (this.life.stage.areFaultsOver) looks += 1;
+      const { areFaultsOver, brokers } = this.life.stage;
+      if (areFaultsOver && brokers.some(({ routing }) => routing?.view.controller !== undefined)) looks += 1;
     }
     return true;
   }
