@@ -1,5 +1,5 @@
 # Prometheus for a cluster of Quire: prometheus --config.file=prometheus.yml
-# Change `targets` to the `http.listen` addresses of your brokers. For brokers with TLS and logins, also enable the three lines above them.
+# Change `targets` to the `http.listen` addresses of your machines. For brokers with TLS and logins, also enable the three lines above them.
 
 rule_files:
   - alerts.yml
@@ -15,6 +15,9 @@ scrape_configs:
     # With thousands of topics, 10s saves disk space in Prometheus.
     scrape_interval: 2s
     scrape_timeout: 1s
+    # The first broker of a machine also answers for the others of `processes`, and names their instances.
+    metrics_path: /machine/metrics
+    honor_labels: true
     # For brokers with TLS and logins, as `quire init` sets them up. The token is that of a user who may describe the cluster.
     # scheme: https
     # tls_config: { ca_file: ca.crt }

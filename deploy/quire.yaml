@@ -2,6 +2,9 @@
 nodeId: 1 # never changes
 dataFolder: /var/lib/quire
 
+# One broker for every two cores. Each further one adds 1 to the ports below, unless they are shared.
+processes: auto
+
 listen: 0.0.0.0:9701
 advertise: broker-1.example:9701
 peerListen: 0.0.0.0:9801

@@ -31,11 +31,11 @@ export const listedTopics = ({ topics }: GroupProgress): readonly string[] => to
 
 export function brokerMessage(broker: BrokerState, { running }: Connectivity): Init<BrokerStatisticsMessage> {
   const { info, isAlive, report, traffic } = broker;
-  const { nodeId, address, listeners } = info;
+  const { nodeId, address, listeners, machine = "" } = info;
   const alive = running.has(nodeId);
   const state = brokerStateNumber(info.state ?? "active");
   const diskHealth = isAlive ? diskHealthNumber(broker.diskHealth ?? "healthy") : 0;
-  if (report === undefined) return { nodeId, address, listeners, state, diskHealth, alive };
+  if (report === undefined) return { nodeId, address, listeners, machine, state, diskHealth, alive };
   const {
     topics: _topics,
     groups: _groups,
@@ -62,6 +62,7 @@ export function brokerMessage(broker: BrokerState, { running }: Connectivity): I
     nodeId,
     address,
     listeners,
+    machine,
     state,
     diskHealth,
     alive,

@@ -380,6 +380,12 @@ const table = {
   },
   /** Authors have the ids of their users, and the metadata keeps the last rules of deleted users. */
   formerAuthors: { level: 11, adds: ["Security", "routes that outlive their authors"] },
+  /** An older broker accepts a certificate only for the node id that it names. */
+  machineCertificates: {
+    level: 11,
+    subject: "one certificate for all brokers of a machine needs",
+    adds: ["Security", "one certificate for all brokers of a machine"],
+  },
 } as const;
 
 export const features: Readonly<Record<keyof typeof table, Feature>> = table;

@@ -7,7 +7,12 @@ import { QuireError } from "../base/errors.js";
 import { type NodeId, nodeId } from "../base/ids.js";
 import type { FoundingPeer } from "../core/cluster/formation/peer-list.js";
 import type { BrokerInfo } from "../core/cluster/view.js";
-import { type ConfiguredListener, listenersOn, managementPortsOn } from "../server/config/listeners.js";
+import {
+  type ConfiguredListener,
+  listenersOn,
+  managementPortsOn,
+  sharedSettingsOf,
+} from "../server/config/listeners.js";
 import type { Config } from "../server/config/settings.js";
 import type { BrokerPorts } from "./broker-ports.js";
 import type { HeldPorts } from "./held-ports.js";
@@ -39,7 +44,9 @@ export async function resolveAddresses(
   const peerListen = await freeAddress("peerListen", config.peerListen, held);
   const listeners: ListenerAddresses[] = [];
   for (const { name, settingNames, listen: wanted, advertise } of listenersOn(config)) {
-    const free = await freeAddress(settingNames.listen, wanted, held);
+    // The supervisor has checked a shared port, and may listen there already.
+    const isShared = sharedSettingsOf(config).includes(settingNames.listen);
+    const free = isShared ? wanted : await freeAddress(settingNames.listen, wanted, held);
     listeners.push({ name, listen: free, advertise: advertisedAddress(config, { listen: free, advertise }) });
   }
   for (const port of managementPortsOn(config)) await freeAddress(port.setting, port.listen);

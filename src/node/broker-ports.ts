@@ -7,7 +7,8 @@ import type { Files } from "../core/storage/files.js";
 import type { OpenStore } from "../core/storage/replica-store.js";
 import type { Config } from "../server/config/settings.js";
 import { listenNodeSockets } from "../server/listener/node-sockets.js";
-import type { ListenSockets } from "../server/listener/socket-port.js";
+import type { ListenSockets, ReceiveSockets } from "../server/listener/socket-port.js";
+import type { QuotaExchange, UseReport } from "../server/security/quotas/shared-use.js";
 import { dial } from "../wire/channel/grpc-channel.js";
 import { createServer } from "../wire/server/grpc-server.js";
 import type { CreateServer, Dial } from "../wire/transport.js";
@@ -15,6 +16,8 @@ import { freeAddress } from "./addresses.js";
 import { type FolderMark, folderMark } from "./folder-place.js";
 import type { HeldPorts } from "./held-ports.js";
 import { openTierStore, type TierStoreUser } from "./open-tier-store.js";
+
+export type { UseReport };
 
 /**
  * The ports through which a broker uses time, randomness, files and the network. The simulation replaces all of them.
@@ -31,6 +34,9 @@ export interface BrokerPorts {
   readonly dial: Dial;
   readonly createServer: CreateServer;
   readonly listenSockets: ListenSockets;
+  /** These two are present in a broker that a supervisor has started, for `sharePorts` and `shareQuotas`. */
+  readonly receiveSockets?: ReceiveSockets;
+  readonly quotaExchange?: QuotaExchange;
   /**
    * Returns the address if its port is free, with a free port in place of port 0.
    *

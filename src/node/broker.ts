@@ -1,6 +1,7 @@
 import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.js";
 import { nodeId } from "../base/ids.js";
 import { type Clock, type Logger, type Metrics, noOpMetrics, silentLogger } from "../base/ports.js";
+import { requireFeature } from "../base/refusals.js";
 import { Scheduler } from "../base/scheduler/scheduler.js";
 import { deferred } from "../base/waiting.js";
 import { Formation } from "../core/cluster/formation/formation.js";
@@ -224,6 +225,10 @@ const partsForPeers = (node: () => BrokerNode | undefined): Omit<PeerHandlersOpt
   admin: () => node()?.parts.controlPlane.controller,
   controllerPeerAddress: () => controllerPeerAddress(node()),
   isMember: (id) => node()?.parts.view.broker(nodeId(id)) !== undefined,
+  requireFeature(feature) {
+    const view = node()?.parts.view;
+    if (view !== undefined) requireFeature(view, feature);
+  },
   completeness: () => node()?.parts.controlPlane.completeness,
   moves: () => node()?.parts.controlPlane.moveReporter,
   pipeServer: (rpc) => node()?.parts.routing.peers.pipeServer(rpc),

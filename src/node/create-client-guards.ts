@@ -10,7 +10,9 @@ import type { BrokerContext } from "./broker-context.js";
 
 const SET_USER_MS = 10_000;
 
-export function createClientGuards({ config, logger, metrics, audit }: BrokerContext, routing: Routing): ClientGuards {
+export function createClientGuards(context: BrokerContext, routing: Routing): ClientGuards {
+  const { config, logger, metrics, audit } = context;
+  const exchange = config.shareQuotas ? context.ports.quotaExchange : undefined;
   const { view, accessCatchUp, clock, time, random } = routing;
   // Calls that wait for a quota leave half of the limit on calls to other clients.
   const waitingCallsMax = config.streams.perBrokerMax / 2;
@@ -20,6 +22,7 @@ export function createClientGuards({ config, logger, metrics, audit }: BrokerCon
     logger: logger.child({ part: "quotas" }),
     metrics,
     waitingCallsMax,
+    sharing: exchange && { nodeId: config.nodeId, exchange },
   });
   const catchUp = (): Promise<boolean> => accessCatchUp.run();
   const authorizer = new Authorizer({

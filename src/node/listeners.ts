@@ -2,7 +2,7 @@
 import type { PublicServer } from "../api/server.js";
 import { assert } from "../base/assert.js";
 import type { LocalView } from "../core/cluster/local-view.js";
-import { listenersOf } from "../server/config/listeners.js";
+import { listenersOf, sharedListenersOf } from "../server/config/listeners.js";
 import type { ClientGuards } from "../server/listener/client-guards.js";
 import { ClientSession } from "../server/listener/client-session.js";
 import type { Listener, OpenSession } from "../server/listener/listener.js";
@@ -64,9 +64,11 @@ export class Listeners {
       const { name } = addresses;
       const row = rows.find((each) => each.name === name);
       assert(row !== undefined, "a listener has a row in the table");
+      const isShared = sharedListenersOf(context.config).some((each) => each.name === name);
+      const receiveSockets = isShared ? ports.receiveSockets : undefined;
       const listener = await protocols.named(row.protocol).listen({
         ...shared,
-        port: { ...row, ...addresses, setting: row.settingNames.listen },
+        port: { ...row, ...addresses, setting: row.settingNames.listen, receiveSockets },
         logger: logger.child({ part: name }),
       });
       context.heldPorts.release(addresses.listen);

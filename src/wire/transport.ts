@@ -4,6 +4,7 @@
  * serialized messages.
  */
 
+import type { Socket } from "node:net";
 import type { ChannelOptions, Client, Server, ServerUnaryCall } from "@grpc/grpc-js";
 import type { QuireError } from "../base/errors.js";
 import type { Clock } from "../base/ports.js";
@@ -64,6 +65,8 @@ export type ArrivingCall = Pick<ServerUnaryCall<unknown, unknown>, "getPath" | "
 export interface RpcServer extends Pick<Server, "addService" | "bindAsync" | "tryShutdown" | "forceShutdown"> {
   /** The number of open connections. */
   readonly connections: number;
+  /** In place of `bindAsync`: returns a function that serves a connection which another process has accepted. */
+  injector?(): (socket: Socket) => void;
   /** Answers calls of methods that have no handler with `error`. With undefined, they get UNIMPLEMENTED again. */
   refuseUnknownMethods?(error: QuireError | undefined): void;
   /** Sets the function that receives each new connection, before its first call. */

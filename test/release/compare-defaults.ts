@@ -26,6 +26,8 @@ const UNNOTICED: Readonly<Record<string, string>> = {
     ),
   ),
   "rocketmq.vipChannel": "it is off",
+  sharePorts: "it is off, unless processes has the new value auto",
+  shareQuotas: "it is off, unless processes has the new value auto",
   "verify.periodMs": "a verification only reads, and repairs damage",
   "verify.bytesPerSecond": "it belongs to verify.periodMs",
 };

@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { bytes, connect, type Quire } from "quiremq";
 import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
+import { pidsOf } from "../support/pids-of.js";
 import { until } from "../support/until.js";
 import { CheckedLoad } from "./checked-load.js";
 
@@ -21,14 +22,6 @@ async function machinesIn(folder: string): Promise<BrokerProcess[]> {
     ];
     return new BrokerProcess({ nodeId, address: address(nodeId, 0), flags, logFile: join(folder, `${nodeId}.log`) });
   });
-}
-
-/** Returns the ids of the processes that a machine has started for a broker. */
-function pidsOf({ logFile }: BrokerProcess, broker: number): number[] {
-  const lines = readFileSync(logFile, "utf8").split("\n").slice(0, -1);
-  return lines
-    .map((line) => JSON.parse(line) as { broker?: number; pid?: number })
-    .flatMap((line) => (line.broker === broker ? (line.pid ?? []) : []));
 }
 
 test("three machines of two brokers lose nothing with a whole machine, and each machine looks after its brokers", async (context) => {

@@ -19,7 +19,7 @@ export interface ListenerRow {
   readonly featureLevel: number;
   /**
    * Whether clients connect to the leader of each partition. Each broker then needs the listener, at an address of its
-   * own.
+   * own. Otherwise the brokers of a machine can share one port.
    */
   readonly clientsFindLeaders: boolean;
   /** Returns what a client needs to connect to these addresses, in the words of the protocol. */
@@ -107,6 +107,7 @@ export interface HasProtocols {
 /** The part of the configuration against which protocols check their settings. */
 export interface CheckedConfig extends HasProtocols {
   readonly processes: number;
+  readonly sharePorts: boolean;
   readonly auth: { readonly administrators: readonly string[] };
   readonly security: { readonly required: boolean };
 }

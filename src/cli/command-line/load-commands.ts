@@ -96,6 +96,13 @@ const brokerCommands: Commands = {
   replace: async () => (await import("../commands/broker-replace.js")).brokerReplaceCommand,
 };
 
+const machineCommands: Commands = {
+  drain: async () => (await import("../commands/machine-drain.js")).machineDrainCommand,
+  resume: async () => (await import("../commands/machine-drain.js")).machineResumeCommand,
+  remove: async () => (await import("../commands/machine-remove.js")).machineRemoveCommand,
+  replace: async () => (await import("../commands/machine-remove.js")).machineReplaceCommand,
+};
+
 const partitionCommands: Commands = {
   move: async () => (await import("../commands/partition-move.js")).partitionMoveCommand,
 };
@@ -191,6 +198,7 @@ const commands: Commands = {
   connection: lazyGroup("connection", "Show and close the connections of clients", connectionCommands),
   cluster: lazyGroup("cluster", "Show and rebalance the cluster, and finish an upgrade", clusterCommands),
   broker: lazyGroup("broker", "Add, drain, remove and replace brokers", brokerCommands),
+  machine: lazyGroup("machine", "Drain, remove and replace all brokers of a machine", machineCommands),
   partition: lazyGroup("partition", "Move a partition to other brokers", partitionCommands),
   move: lazyGroup("move", "Show, cancel and throttle the moves of partitions", moveCommands),
   verify: lazyGroup("verify", "Check all stored data for damage, and repair it", verifyCommands),

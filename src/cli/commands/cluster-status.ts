@@ -1,3 +1,4 @@
+import { byMachine, type Machine, machineState } from "../../base/cluster/by-machine.js";
 import { QuireError } from "../../base/errors.js";
 import type { BrokerDescription, ClusterStatus, Quire } from "../../client/index.js";
 import { command } from "../command-line/command.js";
@@ -140,6 +141,7 @@ function statusText(cluster: Status): string {
   const upgrade = upgradeAdvice(cluster);
   const protocols = servedProtocols(brokers);
   const hasMachines = brokers.some(({ machine }) => machine !== undefined);
+  const machines = byMachine(brokers);
   return [
     `Cluster ${clusterId}: ${plural(topics, "topic")}, ${plural(partitions, "partition")}, ` +
       `feature level ${featureLevel}`,
@@ -162,22 +164,36 @@ function statusText(cluster: Status): string {
         "LEADS",
         "",
       ],
-      brokers.map((broker) => [
-        broker.nodeId,
-        broker.address,
-        ...protocols.map((name) => broker.listeners?.[name] ?? "-"),
-        broker.peerAddress,
-        ...(hasMachines ? [broker.machine ?? "-"] : []),
-        broker.rack || "-",
-        stateText(broker, cluster),
-        broker.replicas,
-        broker.leaders,
-        broker.nodeId === controllerNodeId ? "controller" : "",
-      ]),
+      machines
+        .flatMap((machine) => machine.brokers)
+        .map((broker) => [
+          broker.nodeId,
+          broker.address,
+          ...protocols.map((name) => broker.listeners?.[name] ?? "-"),
+          broker.peerAddress,
+          ...(hasMachines ? [broker.machine ?? "-"] : []),
+          broker.rack || "-",
+          stateText(broker, cluster),
+          broker.replicas,
+          broker.leaders,
+          broker.nodeId === controllerNodeId ? "controller" : "",
+        ]),
     ),
+    ...(machines.length < brokers.length ? ["", machineTable(machines)] : []),
     ...internalPartitionsNote(cluster).flatMap((note) => ["", paragraph(note)]),
   ].join("\n");
 }
+
+const machineTable = (machines: readonly Machine<BrokerDescription>[]): string =>
+  table(
+    ["MACHINE", "STATE", "REPLICAS", "LEADS"],
+    machines.map(({ name, brokers }) => [
+      name,
+      machineState(brokers),
+      brokers.reduce((sum, { replicas }) => sum + replicas, 0),
+      brokers.reduce((sum, { leaders }) => sum + leaders, 0),
+    ]),
+  );
 
 function stateText({ nodeId, alive, state, diskHealth = "healthy" }: BrokerDescription, status: Status): string {
   return [

@@ -1,3 +1,4 @@
+import { measureMachine } from "../../node/machine-size.js";
 import { machineBrokers } from "../../server/config/machine-brokers.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
@@ -39,6 +40,7 @@ export const doctorCommand = command({
     const examination = await examine({
       config,
       machine: machineBrokers(first),
+      ...(config.nodeId === first.nodeId && { size: measureMachine() }),
       isDeep: args.deep,
       doctorCommand: doctorCommandWith(args),
       askCluster: () => askCluster(config, args, first),

@@ -1,6 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import type { Logger } from "../../base/ports.js";
 import { holdProcess, systemClock } from "../../base/system-ports.js";
+import { storeProcesses } from "../../node/auto-processes.js";
 import type { RunningBroker } from "../../node/broker.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
@@ -8,6 +9,7 @@ import { optimizeEarly } from "../command-line/optimize-early.js";
 import { onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
 import { checkMachine } from "../machine/check-machine.js";
 import { fitHeap, restartWithHeapFlags } from "../machine/fit-heap.js";
+import { reportServing, supervisorPorts, tellParent } from "../machine/supervisor-ports.js";
 import {
   brokerSettingOptions,
   resolveBrokerSettings,
@@ -21,11 +23,16 @@ const EXIT_DELAY_MS = 1_000;
 export const serverCommand = command({
   usage: "server",
   summary: "Run one broker, or several that share this machine",
-  options: { ...settingsFileOption, ...brokerSettingOptions },
+  options: {
+    ...settingsFileOption,
+    ...brokerSettingOptions,
+    // A supervisor passes it to its brokers. Another parent would not answer their messages.
+    supervised: { type: "boolean", hidden: true },
+  },
   examples: [
     ["$0 server", "a cluster of one broker at 127.0.0.1:9701"],
     ["$0 server --config quire.yaml", "with the settings of a file"],
-    ["$0 server --config quire.yaml --processes 8", "eight brokers, for a machine with 12 to 16 cores"],
+    ["$0 server --config quire.yaml --processes auto", "one broker for every two cores"],
     [
       "$0 server --node-id 1 --peers 1@a:9801,2@b:9801,3@c:9801 --listen a:9701 --peer-listen a:9801",
       "the first of three brokers",
@@ -55,10 +62,14 @@ async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise
   const resolved = await resolveBrokerSettings(args, process.env);
   const { config } = resolved;
   const isOneOfSeveral = args["only"] !== undefined;
+  const isSupervised = args["supervised"] === true;
   const isSupervisor = config.processes > 1 && !isOneOfSeveral;
   if (!isSupervisor) restartWithHeapFlags(config, settingsFileName(args, process.env));
   const { createLogger } = await import("../../server/observe/logger.js");
-  if (!isOneOfSeveral) checkMachine(config);
+  if (!isOneOfSeveral) {
+    checkMachine(config);
+    await storeProcesses(config);
+  }
   const logger = isOneOfSeveral ? createLogger(config.log).child({ broker: config.nodeId }) : createLogger(config.log);
   for (const problem of resolved.warnings) logger.warn({ problem }, "a setting is ambiguous");
   exitOnBugs((error) => logger.error({ error }, "bug: the broker stops, because its state in memory may be wrong"));
@@ -67,12 +78,14 @@ async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise
   fitHeap(config, logger);
   const { startServerConsole } = await import("../local/server-console.js");
   // The thread of the console starts while this one loads the broker's program.
-  const [server, { startBroker }] = await Promise.all([
+  const [server, { startBroker }, { systemPorts }] = await Promise.all([
     startServerConsole(resolved, logger),
     import("../../node/broker.js"),
+    import("../../node/broker-ports.js"),
   ]);
   try {
-    const options = { logger, metrics: server.metrics, httpAddress: server.address, signal: stop.signal };
+    const ports = { ...systemPorts, ...(isSupervised && supervisorPorts()) };
+    const options = { logger, ports, metrics: server.metrics, httpAddress: server.address, signal: stop.signal };
     const broker = await startBroker(config, options).catch((thrown: unknown) => {
       // It is not an error if the broker was stopped while it started.
       if (stop.signal.aborted) return undefined;
@@ -82,6 +95,7 @@ async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise
     });
     if (broker === undefined) return;
     server.attach(broker);
+    if (isSupervised && config.sharePorts) reportServing(broker);
     await runUntilStopped(broker, stop.requested, logger);
   } finally {
     await server.stop();
@@ -94,7 +108,7 @@ async function runUntilStopped(
   stopRequested: Promise<undefined>,
   logger: Logger,
 ): Promise<void> {
-  tellParent("ready");
+  tellParent({ kind: "ready" });
   // A broker that reopens its data folder has no socket that would keep this process running.
   const release = holdProcess();
   const failure = await Promise.race([broker.failed, stopRequested]);
@@ -111,14 +125,8 @@ const isRemoval = (thrown: unknown): thrown is QuireError =>
   thrown instanceof QuireError && thrown.reason === "BROKER_REMOVED";
 
 function reportRemoval({ message }: QuireError, logger: Logger): void {
-  tellParent("removed");
+  tellParent({ kind: "removed" });
   logger.warn({ why: message }, "this broker was removed from the cluster, and stops");
-}
-
-/** Tells a parent process that the broker now serves clients, or that it must not be started again. */
-function tellParent(kind: "ready" | "removed"): void {
-  // The callback takes the error of a channel that has just closed. The broker then stops anyway.
-  process.send?.({ kind }, () => undefined);
 }
 
 /**

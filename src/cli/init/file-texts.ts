@@ -15,9 +15,15 @@ const rebuildSection = (afterMs: number | undefined): string =>
     ? "# balance:\n#   rebuildAfterMs: 30min"
     : `balance:\n  rebuildAfterMs: ${afterMs % 60_000 === 0 ? `${afterMs / 60_000}min` : `${afterMs}ms`}`;
 
+/** Not for three brokers on one machine, which share its cores already, and have adjacent ports. */
+const PROCESSES = `
+# One broker for every two cores. Each further one adds 1 to the ports below, unless they are shared.
+processes: auto
+`;
+
 export function settingsText(
   broker: BrokerPlan,
-  { brokers, rebuildAfterMs }: ClusterPlan,
+  { isLocal, brokers, rebuildAfterMs }: ClusterPlan,
   administrator: string,
 ): string {
   const { nodeId, host, listenHost, ports, listeners, settingsFolder, dataFolder, auditFile } = broker;
@@ -32,7 +38,7 @@ ${own.map(({ keys, port }) => `  ${keys.listen}: ${scalar(`${listenHost}:${port}
   return `# Settings of broker ${nodeId}; \`quire config --config quire.yaml\` checks them and lists all others.
 nodeId: ${nodeId} # never changes
 dataFolder: ${scalar(dataFolder)}
-
+${isLocal ? "" : PROCESSES}
 listen: ${scalar(`${listenHost}:${ports.client}`)}
 advertise: ${scalar(`${host}:${ports.client}`)}
 peerListen: ${scalar(`${listenHost}:${ports.peer}`)}

@@ -77,7 +77,7 @@ export function planJoin(wishes: JoinWishes, known: KnownCluster): JoinPlan {
     peers: undefined,
     newCluster: undefined,
     machine: undefined,
-    processes: undefined,
+    processes: model.hasAutoProcesses && !isLocal ? "auto" : undefined,
     ...addresses,
     join: [...others].filter((address) => address !== addresses.peerAdvertise).slice(-JOIN_ADDRESSES_MAX),
     ...pathsIn(isLocal ? resolve(folder) : SETTINGS_FOLDER, model),
@@ -88,7 +88,7 @@ export function planJoin(wishes: JoinWishes, known: KnownCluster): JoinPlan {
   if (changes.join.length === 0) refuse(`the cluster has no other broker than the one at ${host}; give another host`);
   const notes =
     model.processes > 1
-      ? [`The setting processes: ${model.processes} is not copied, because each process needs a certificate.`]
+      ? [`The setting processes: ${model.processes} is not copied, because the machines may differ; consider auto.`]
       : [];
   return { nodeId, holder, host, folder, isLocal, address: addresses.advertise, changes, notes };
 }

@@ -1,15 +1,18 @@
 /** The console, metrics and probes of `quire server`. */
 
 import { readFile } from "node:fs/promises";
-import { hostOf } from "../../base/address.js";
+import { hostOf, portOf } from "../../base/address.js";
 import { QuireError } from "../../base/errors.js";
+import { limits } from "../../base/limits.js";
 import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
 import type { ConsoleSecurity } from "../../console/console-security.js";
 import { BrokerConsole, CannotListenError } from "../../console/server/broker-console.js";
+import type { MachineBroker } from "../../console/server/machine-probes.js";
 import { installedMetrics } from "../../installed/metrics.js";
 import type { RunningBroker } from "../../node/broker.js";
 import { httpPortTakenBy } from "../../server/config/contradictions.js";
+import { machineBrokers } from "../../server/config/machine-brokers.js";
 import { balancersOf, portsOf } from "../../server/config/ports-of.js";
 import type { Config, Resolved } from "../../server/config/settings.js";
 import { BrokerMetrics } from "../../server/observe/broker-metrics.js";
@@ -66,6 +69,7 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
       readOnly,
       registry,
       ports: portsOf(config),
+      others: furtherBrokersOf(config),
       balancers: balancersOf(config, "http"),
       security: securityOf(config),
       tls: certificates && { material: certificates.material, acceptsPlaintext: config.tls.mode !== "require" },
@@ -110,6 +114,18 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
       { cause: thrown },
     );
   }
+}
+
+/** Only the first broker of a machine answers for the others, because only its settings describe them. */
+function furtherBrokersOf(config: Config): MachineBroker[] {
+  if (config.nodeId >= limits.nodeIdStep || portOf(config.http.listen) === 0) return [];
+  return machineBrokers(config)
+    .slice(1)
+    .map(({ nodeId, http, advertise, listen }) => ({
+      nodeId,
+      listen: http.listen,
+      instance: `${hostOf(advertise || listen)}:${portOf(http.listen)}`,
+    }));
 }
 
 const securityOf = ({ auth, http, jwt, tls }: Config): ConsoleSecurity => ({

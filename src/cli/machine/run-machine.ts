@@ -1,22 +1,29 @@
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { QuireError } from "../../base/errors.js";
 import type { NodeStart } from "../../base/heap/node-start.js";
 import type { Logger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
+import { freeAddress } from "../../node/addresses.js";
 import { newBrokers } from "../../node/new-brokers.js";
+import { sharedListenersOf } from "../../server/config/listeners.js";
 import { machineBrokers } from "../../server/config/machine-brokers.js";
 import type { Config } from "../../server/config/settings.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { brokerStart } from "./fit-heap.js";
+import type { BrokerChannel, ToSupervisor } from "./machine-messages.js";
+import { SharedPorts } from "./shared-ports.js";
 import { type Child, type ChildEvents, Supervisor } from "./supervisor.js";
+import { UseRelay } from "./use-relay.js";
 
 /**
  * Runs the brokers of this machine as child processes until `stopRequested` resolves.
  *
- * @throws QuireError NOT_READY if none of them can start
+ * @throws QuireError NOT_READY if none of them can start; INVALID_SETTING if a shared port is not available
  */
 export async function runMachine(config: Config, stopRequested: Promise<unknown>, logger: Logger): Promise<void> {
+  for (const { settingNames, listen } of sharedListenersOf(config)) await freeAddress(settingNames.listen, listen);
+  const shared = { ports: new SharedPorts(logger), uses: new UseRelay(systemClock) };
   const newNodeIds = await newBrokers(config);
   if (newNodeIds.length > 0)
     logger.info({ brokers: newNodeIds }, `these new brokers start when broker ${config.nodeId} serves`);
@@ -32,7 +39,7 @@ export async function runMachine(config: Config, stopRequested: Promise<unknown>
     nodeIds: machineBrokers(config).map(({ nodeId }) => nodeId),
     newNodeIds,
     start: (nodeId, events) =>
-      startChild(nodeId, brokerStart(config), { ...events, onFolderAdvice }, logger.child({ broker: nodeId })),
+      startChild(nodeId, brokerStart(config), { ...events, onFolderAdvice, shared }, logger.child({ broker: nodeId })),
     onReady() {
       logger.info({ processes: config.processes }, "all brokers of this machine have started");
       if (process.connected) process.send?.({ kind: "ready" });
@@ -50,6 +57,38 @@ export async function runMachine(config: Config, stopRequested: Promise<unknown>
   if (outcome === "unclean") process.exitCode = ExitCode.failed;
 }
 
+interface Shared {
+  readonly ports: SharedPorts;
+  readonly uses: UseRelay;
+}
+
+/** Lets the process of a broker take part in the shared ports and quotas until its channel closes. */
+function share(child: ChildProcess, { ports, uses }: Shared): void {
+  const channel: BrokerChannel = {
+    send: (message, socket, sent) =>
+      void child.send(message, socket, (error) => {
+        if (error) socket?.destroy();
+        sent?.();
+      }),
+  };
+  child.on("message", (message: ToSupervisor) => {
+    // A message may arrive after the channel has closed. The port would then stay open for ever.
+    if (!child.connected) return;
+    if (message.kind === "ready") uses.add(channel);
+    else if (message.kind === "use") uses.report(channel, message.report);
+    else if (message.kind === "serving") ports.setServing(channel, message.isServing);
+    else if (message.kind === "listen") void ports.listen(channel, message.address);
+    else if (message.kind === "accepted") ports.accepted(channel, message.address);
+    else if (message.kind === "close") ports.close(channel, message.address);
+  });
+  for (const event of ["disconnect", "exit"]) {
+    child.once(event, () => {
+      ports.closeAll(channel);
+      uses.remove(channel);
+    });
+  }
+}
+
 /**
  * Repeats the command of this process for one broker. The broker stops when the channel to this process closes, so it
  * also ends if this process is killed.
@@ -57,14 +96,15 @@ export async function runMachine(config: Config, stopRequested: Promise<unknown>
 function startChild(
   nodeId: number,
   { flags, environment }: NodeStart,
-  events: ChildEvents & { readonly onFolderAdvice: (nodeId: number) => void },
+  events: ChildEvents & { readonly onFolderAdvice: (nodeId: number) => void; readonly shared: Shared },
   logger: Logger,
 ): Child {
-  const args = [...flags, ...process.argv.slice(1), "--only", String(nodeId)];
+  const args = [...flags, ...process.argv.slice(1), "--only", String(nodeId), "--supervised"];
   // A broker writes its log itself, so that its last lines do not depend on this process.
   const child = spawn(process.execPath, args, { stdio: ["ignore", "inherit", "pipe", "ipc"], env: environment });
   logger.info({ pid: child.pid }, "started the process of a broker");
-  child.on("message", ({ kind }: { readonly kind?: string }) => {
+  share(child, events.shared);
+  child.on("message", ({ kind }: ToSupervisor) => {
     if (kind === "ready") events.onReady();
     if (kind !== "removed") return;
     events.onFolderAdvice(nodeId);

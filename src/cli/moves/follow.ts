@@ -16,6 +16,12 @@ export interface Remainder {
   readonly obstacles: readonly string[];
 }
 
+/** What a command changes, as its command line names it: `quire KIND resume NAME`. */
+export interface Subject {
+  readonly kind: "broker" | "machine";
+  readonly name: string;
+}
+
 interface Following<Progress, Result> {
   readonly label: string;
   /** Says how to continue after Ctrl-C, one line for each command. */

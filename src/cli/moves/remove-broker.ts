@@ -2,9 +2,9 @@ import { QuireError } from "../../base/errors.js";
 import type { BrokerProgress, MovePlan, Quire } from "../../client/index.js";
 import { paragraph, plural, print, printJson, printMessage } from "../output/print.js";
 import { approvePlan, estimateFor, type PlanArgs } from "./approve-plan.js";
-import { follow, movesRemainder, type Remainder } from "./follow.js";
+import { follow, movesRemainder, type Remainder, type Subject } from "./follow.js";
 
-type RemovalArgs = PlanArgs & { readonly "allow-fewer-domains": boolean };
+export type RemovalArgs = PlanArgs & { readonly "allow-fewer-domains": boolean };
 
 /**
  * Carries out `broker remove` and `broker replace`. For a broker that is already leaving or removed, it only waits or
@@ -54,15 +54,25 @@ export async function removeBroker(
       `The removal of broker ${nodeId} has started. To wait until it may be switched off: ${again}`,
     );
   }
-  const after = await follow({
+  const after = await followRemoval(admin, nodeId, { kind: "broker", name: String(nodeId) });
+  report(after, plan, `Broker ${nodeId} is removed, and may be switched off.`);
+}
+
+/** Waits until a leaving broker is removed. @throws QuireError CONFLICT if the removal is cancelled */
+export async function followRemoval(
+  admin: Quire["admin"],
+  nodeId: number,
+  { kind, name }: Subject,
+): Promise<BrokerProgress> {
+  const after = await follow<BrokerProgress, BrokerProgress>({
     label: `Removing broker ${nodeId}`,
-    advice: [`to wait again: ${again}`, `to cancel: quire broker resume ${nodeId}`],
+    advice: [`to wait again: quire ${kind} remove ${name}`, `to cancel: quire ${kind} resume ${name}`],
     wait: (options) => admin.waitForBroker(nodeId, options),
     remainder,
   });
   if (after.state !== "removed")
     throw new QuireError("CONFLICT", `somebody has cancelled the removal of broker ${nodeId}; do not switch it off`);
-  report(after, plan, `Broker ${nodeId} is removed, and may be switched off.`);
+  return after;
 }
 
 function remainder({ replicas, moves }: BrokerProgress): Remainder {

@@ -2,6 +2,7 @@
 
 import type { Options } from "yargs";
 import { QuireError } from "../../base/errors.js";
+import { autoProcesses } from "../../node/auto-processes.js";
 import { resolve, settingNames, settings, show } from "../../node/settings.js";
 import { machineBrokers } from "../../server/config/machine-brokers.js";
 import { flagOf, type Resolved } from "../../server/config/settings.js";
@@ -82,7 +83,7 @@ async function resolveGiven(
 ): Promise<Resolved> {
   const name = settingsFileName(args, environment);
   const flags = Object.fromEntries(settingNames.map((setting) => [flagOf(setting), args[flagOf(setting)]]));
-  if (name === undefined) return resolve({ environment, flags });
+  if (name === undefined) return resolve({ environment, flags, autoProcesses });
   if (name === "")
     throw new QuireError(
       "INVALID_SETTING",
@@ -90,5 +91,5 @@ async function resolveGiven(
     );
   // Loaded only for a file, because the YAML parser takes time to load.
   const { readSettingsFile } = await import("../../server/config/read-file.js");
-  return resolve({ environment, flags, file: readSettingsFile(name) });
+  return resolve({ environment, flags, autoProcesses, file: readSettingsFile(name) });
 }

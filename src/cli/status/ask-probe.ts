@@ -1,13 +1,10 @@
 import { readFile } from "node:fs/promises";
-import type { IncomingMessage } from "node:http";
-import { text } from "node:stream/consumers";
-import { hostOf } from "../../base/address.js";
 import { QuireError } from "../../base/errors.js";
+import { askLocal, localUrl } from "../../console/server/ask-local.js";
 import type { Config } from "../../server/config/settings.js";
 
 /** Longer than the time after which the probes themselves report a broker that hangs. */
 const TIMEOUT_MS = 8_000;
-const LOOPBACK_OF: Readonly<Record<string, string>> = { "0.0.0.0": "127.0.0.1", "[::]": "[::1]" };
 
 /**
  * Resolves if the broker with these settings, on this machine, passes the probe at `path`.
@@ -18,10 +15,10 @@ const LOOPBACK_OF: Readonly<Record<string, string>> = { "0.0.0.0": "127.0.0.1", 
 export async function askProbe({ http: { listen }, tls }: Pick<Config, "http" | "tls">, path: string): Promise<void> {
   if (listen === "off")
     throw new QuireError("INVALID_SETTING", "http.listen is off, so the broker serves no probes; set it to an address");
-  const host = hostOf(listen);
   const hasTls = tls.certFile !== "";
-  const url = `${hasTls ? "https" : "http"}://${LOOPBACK_OF[host] ?? host}${listen.slice(host.length)}${path}`;
-  const { status, body } = await get(url, hasTls ? tls.caFile : undefined).catch((cause: Error) => {
+  const url = localUrl(listen, { hasTls, path });
+  const ask = async () => askLocal({ url, ca: hasTls ? await readFile(tls.caFile) : undefined, timeoutMs: TIMEOUT_MS });
+  const { status, body } = await ask().catch((cause: Error) => {
     throw new QuireError(
       "BROKER_UNREACHABLE",
       `no answer from ${url}: ${cause.message}; check that the broker runs, and give this command its settings`,
@@ -35,18 +32,4 @@ export async function askProbe({ http: { listen }, tls }: Pick<Config, "http" | 
       "NOT_READY",
       status === 503 ? body.trim() : `${url} answers with status ${status}; check http.listen`,
     );
-}
-
-async function get(
-  url: string,
-  caFile: string | undefined,
-): Promise<{ readonly status: number | undefined; readonly body: string }> {
-  const { get: send } = caFile === undefined ? await import("node:http") : await import("node:https");
-  // The authority is checked, but not the name: a broker's certificate does not name the loopback address.
-  const trust = caFile !== undefined && { ca: await readFile(caFile), checkServerIdentity: () => undefined };
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const request = send(url, { ...trust, agent: false, timeout: TIMEOUT_MS }, resolve).on("error", reject);
-    request.on("timeout", () => request.destroy(new Error(`${TIMEOUT_MS / 1_000} s have passed`)));
-  });
-  return { status: response.statusCode, body: await text(response) };
 }

@@ -27,6 +27,8 @@ export interface BrokerStatistics {
    * Missing if the broker serves none.
    */
   readonly listeners?: Readonly<Record<string, string>>;
+  /** The name of the broker's machine. Missing if the broker names none: its machine is then `broker-ID`. */
+  readonly machine?: string;
   /** Whether the broker has answered the request, or is reached by that broker or by one that reports to it. */
   readonly alive: boolean;
   /** `active`, `drained` or `leaving`. */
@@ -155,6 +157,7 @@ function brokerStatistics(message: BrokerStatisticsMessage): BrokerStatistics {
     nodeId,
     address,
     ...hasListeners(message.listeners),
+    ...(message.machine && { machine: message.machine }),
     alive,
     state: brokerStateOfNumber(message.state) ?? "active",
     ...(diskHealth && { diskHealth }),

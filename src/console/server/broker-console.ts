@@ -90,6 +90,7 @@ export class BrokerConsole {
       hosts,
       ports,
       balancers: this.#options.balancers,
+      others: this.#options.others,
       registry: this.#options.registry,
       readOnly,
       ...(security !== undefined && { security }),

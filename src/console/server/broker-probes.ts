@@ -37,7 +37,7 @@ export interface BrokerSource {
 const ANSWER_TIMEOUT_MS = 5_000;
 const METRICS_TIMEOUT_MS = 10_000;
 
-type Answer = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
+export type Answer = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 
 /** Returns the function that answers each path. */
 export function brokerProbes(broker: BrokerSource): Readonly<Record<string, Answer>> {
@@ -103,7 +103,7 @@ const OK = { status: 200, text: "ok" };
 const NO_ANSWER = { status: 503, text: "the broker's event loop does not answer" };
 const NO_SURVEY = { status: 503, text: "the brokers have not reported on their replicas in time" };
 
-function sendText(
+export function sendText(
   response: ServerResponse,
   { status, text }: { readonly status: number; readonly text: string },
 ): void {

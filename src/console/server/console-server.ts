@@ -16,6 +16,7 @@ import { type ConsoleSecurity, NO_SECURITY } from "../console-security.js";
 import type { Playground } from "../playground.js";
 import { type BrokerSource, brokerProbes } from "./broker-probes.js";
 import type { HttpProblem } from "./http-problem.js";
+import { type MachineBroker, machineProbes } from "./machine-probes.js";
 import { refusalOf } from "./request-rules.js";
 import { type HttpsOptions, serveHttps } from "./serve-https.js";
 import { serveFile } from "./static-files.js";
@@ -33,6 +34,8 @@ export interface ConsoleServerOptions {
   readonly brokers: () => Promise<readonly string[]>;
   /** The broker beside this server. Without it, there are no probes and no metrics. */
   readonly broker?: BrokerSource;
+  /** The other brokers of this machine. */
+  readonly others?: readonly MachineBroker[] | undefined;
   /** Without it, the server has no HTTPS. */
   readonly https?: HttpsOptions | undefined;
   /** With it, the clients of other protocols learn their port. */
@@ -81,7 +84,8 @@ const HEADER_BYTES_MAX = 128 * KIB;
 export async function startConsoleServer(options: ConsoleServerOptions): Promise<ConsoleServer> {
   const { listen, logger, timeouts = TIMEOUTS } = options;
   const api = new LazyApi(options);
-  const answer = answerer(options, api);
+  let address = listen;
+  const answer = answerer(options, api, () => address);
   const limits: ServerOptions = {
     headersTimeout: timeouts.headersMs,
     requestTimeout: timeouts.requestMs,
@@ -113,8 +117,9 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
   const proxyGate = options.balancers && new ProxyGate({ balancers: options.balancers, clock: systemClock, logger });
   proxyGate?.guard(server);
   const port = await listenAt(server, listen);
+  address = `${listen.slice(0, listen.lastIndexOf(":"))}:${port}`;
   return {
-    address: `${listen.slice(0, listen.lastIndexOf(":"))}:${port}`,
+    address,
     async close() {
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
       proxyGate?.close();
@@ -126,11 +131,10 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
   };
 }
 
-function answerer(
-  { listen, hosts, readOnly, security = NO_SECURITY, broker, webFolder = WEB_FOLDER }: ConsoleServerOptions,
-  api: LazyApi,
-) {
-  const probes = broker === undefined ? {} : brokerProbes(broker);
+function answerer(options: ConsoleServerOptions, api: LazyApi, address: () => string) {
+  const { listen, hosts, readOnly, security = NO_SECURITY, broker, others = [], webFolder = WEB_FOLDER } = options;
+  const ca = () => options.https?.source.material.ca;
+  const probes = broker === undefined ? {} : { ...brokerProbes(broker), ...machineProbes({ others, address, ca }) };
   const areMetricsOpen = security.authMode !== "required" || security.openMetrics;
   const rules = { hosts: [listen, ...hosts].map(hostNameOf), readOnly };
   return async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
@@ -147,12 +151,13 @@ function answerer(
     const refusal = refusalOf({ method, isForApi, isForSession: SESSION_PATHS.includes(path), headers }, rules);
     // Monitoring systems call a broker by any host name. Browsers do so only after DNS rebinding, and they always send
     // the header `Accept-Language`.
+    const isForMetrics = path === "/metrics" || path === "/machine/metrics";
     const isFromMonitoring =
-      probe !== undefined && isRead && (path !== "/metrics" || headers["accept-language"] === undefined);
+      probe !== undefined && isRead && (!isForMetrics || headers["accept-language"] === undefined);
     if (refusal !== undefined && !isFromMonitoring) return sendProblem(response, refusal);
     if (isForApi) return api.handle(request, response, url);
     if (!isRead) return sendProblem(response, NOT_ALLOWED);
-    if (path === "/metrics" && !areMetricsOpen && !(await api.admitScraper(request, response))) return;
+    if (isForMetrics && !areMetricsOpen && !(await api.admitScraper(request, response))) return;
     if (probe !== undefined) return probe(request, response);
     if (!(await serveFile(request, response, { folder: webFolder, path })))
       sendProblem(response, { status: 404, message: `there is no ${path}` });

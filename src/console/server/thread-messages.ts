@@ -7,6 +7,7 @@ import type { TlsMaterial } from "../../wire/tls/tls-material.js";
 import type { ConsoleChange } from "../console-change.js";
 import type { ConsoleSecurity } from "../console-security.js";
 import type { BrokerState } from "./broker-probes.js";
+import type { MachineBroker } from "./machine-probes.js";
 
 /** What the thread needs to start. */
 export interface ThreadOptions {
@@ -16,6 +17,7 @@ export interface ThreadOptions {
   readonly registry?: RegistryAddress | undefined;
   readonly ports?: PortDirectory | undefined;
   readonly balancers?: readonly string[] | undefined;
+  readonly others?: readonly MachineBroker[] | undefined;
   readonly security?: ConsoleSecurity;
   /** Absent without TLS. A message of the kind `renewed` replaces the material. */
   readonly tls?: { readonly material: TlsMaterial; readonly acceptsPlaintext: boolean } | undefined;

@@ -1,7 +1,8 @@
 import { QuireError } from "../../base/errors.js";
+import { certifies } from "../../wire/tls/certificate-names.js";
 
 /**
- * Checks that a broker speaks for itself.
+ * Checks that a broker speaks for itself, or for a further broker of its machine.
  *
  * @param certified the node id in the certificate of the connection. Undefined without TLS; `tls.mode` decides whether
  *   such a connection is accepted
@@ -14,7 +15,7 @@ export function checkClaim({
   readonly claimed: number;
   readonly certified: number | undefined;
 }): void {
-  if (certified === undefined || certified === claimed) return;
+  if (certified === undefined || certifies({ certified, claimed })) return;
   throw new QuireError(
     "CLUSTER_MISMATCH",
     `the sender claims to be broker ${claimed}, but its certificate is that of broker ${certified}`,

@@ -1,6 +1,7 @@
 import type * as grpc from "@grpc/grpc-js";
 import type { OpenBytePipe, PipeRpc } from "../../base/byte-pipe.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
+import { type Feature, features } from "../../base/feature-level.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import { isForwarded } from "../../wire/forwarding.js";
 import type { Handlers } from "../../wire/method.js";
@@ -58,6 +59,8 @@ export interface PeerHandlersOptions {
   readonly controllerPeerAddress: () => string | undefined;
   /** Whether a broker belongs to this cluster. */
   readonly isMember: (nodeId: number) => boolean;
+  /** Throws unless the feature level of the cluster has the feature. */
+  readonly requireFeature?: (feature: Feature) => void;
   readonly completeness: () => { report(ids: readonly ReplicaSetId[]): Promise<CompletenessReport> } | undefined;
   readonly moves: () => Pick<MoveReporter, "report"> | undefined;
   readonly statistics: () => OwnStatistics | undefined;
@@ -145,8 +148,12 @@ async function register(
   const wasForwarded = isForwarded(headers);
   const certified = connectionOf(headers).nodeId;
   // A member that forwards a registration has checked the certificate of the broker that registers.
-  if (!(wasForwarded && certified !== undefined && options.isMember(certified)))
+  if (!(wasForwarded && certified !== undefined && options.isMember(certified))) {
     checkClaim({ claimed: broker.nodeId, certified });
+    const isNewWithMachineCertificate =
+      certified !== undefined && certified !== broker.nodeId && !options.isMember(broker.nodeId);
+    if (isNewWithMachineCertificate) options.requireFeature?.(features.machineCertificates);
+  }
   try {
     return await admin.registerBroker(broker, featureLevel);
   } catch (thrown) {

@@ -1,4 +1,5 @@
 /** The listeners of a configuration: the ports of protocols beside gRPC. */
+import { portOf } from "../../base/address.js";
 import { type ListenerSecurity, securityNames } from "../../base/settings/listener-security.js";
 import {
   type HasProtocols,
@@ -54,6 +55,18 @@ function securityOf(config: HasProtocols, protocol: ProtocolSettings, name: stri
 
 export const listenersOn = (config: HasProtocols): ConfiguredListener[] =>
   listenersOf(config).filter(({ listen }) => listen !== "off");
+
+type HasSharing = HasProtocols & { readonly processes: number; readonly sharePorts: boolean };
+
+/** Returns the listeners at which the supervisor accepts connections for all brokers of the machine. */
+export const sharedListenersOf = (config: HasSharing): ConfiguredListener[] =>
+  config.sharePorts && config.processes > 1
+    ? listenersOn(config).filter(({ clientsFindLeaders, listen }) => !clientsFindLeaders && portOf(listen) !== 0)
+    : [];
+
+/** Returns the names of the settings with the addresses of the shared listeners. */
+export const sharedSettingsOf = (config: HasSharing): string[] =>
+  sharedListenersOf(config).flatMap(({ settingNames }) => [settingNames.listen, settingNames.advertise]);
 
 /** A management port with the name and the value of its setting. */
 type ConfiguredManagementPort = ManagementPort & { readonly setting: string; readonly listen: string };

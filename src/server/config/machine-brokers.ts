@@ -3,11 +3,12 @@
  * certificates depend on these rules, so the rules can never change.
  */
 
+import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { hostOf, portOf } from "../../base/address.js";
 import { limits } from "../../base/limits.js";
 import { type ProtocolSettings, sectionOf } from "../../base/settings/protocol-settings.js";
-import { addressKeysOf, addressOf } from "./listeners.js";
+import { addressKeysOf, addressOf, sharedSettingsOf } from "./listeners.js";
 import type { Config } from "./settings.js";
 
 /** Returns the node id of the broker at a place of the machine. The first broker has the place 0. */
@@ -17,9 +18,21 @@ export const nodeIdAt = ({ nodeId }: Config, place: number): number => nodeId + 
  * The name of the folder with the data of a further broker, and of the one with its certificate, as `quire certs issue`
  * names it.
  */
-export const folderNameOf = (nodeId: number): string => `broker-${nodeId}`;
+const folderNameOf = (nodeId: number): string => `broker-${nodeId}`;
+
+/** The file in the first broker's data folder with the number that `processes: auto` has chosen. */
+export const PROCESSES_FILE = "processes";
 
 export const isBrokerFolder = (name: string): boolean => /^broker-\d+$/.test(name);
+
+export const folderAt = (config: Config, place: number): string =>
+  join(config.dataFolder, folderNameOf(nodeIdAt(config, place)));
+
+/** Returns the places of the further brokers whose folders have data. */
+export const placesWithData = (config: Config): number[] =>
+  [...Array(limits.processesPerMachine).keys()].filter((place) =>
+    existsSync(join(folderAt(config, place), "identity")),
+  );
 
 /** Returns the settings of all brokers of the machine. The first broker has the given ones. */
 export const machineBrokers = (config: Config): Config[] =>
@@ -32,11 +45,18 @@ function furtherBroker(first: Config, place: number): Config {
     address === "" || address === "off" || portOf(address) === 0
       ? address
       : `${hostOf(address)}:${portOf(address) + by}`;
+  const shared = sharedSettingsOf(first);
   const shiftedSection = (protocol: ProtocolSettings): object => ({
     ...sectionOf(first, protocol),
-    ...Object.fromEntries(addressKeysOf(protocol).map((key) => [key, shifted(addressOf(first, protocol, key))])),
+    ...Object.fromEntries(
+      addressKeysOf(protocol)
+        .filter((key) => !shared.includes(`${protocol.name}.${key}`))
+        .map((key) => [key, shifted(addressOf(first, protocol, key))]),
+    ),
   });
   const own = (file: string): string => (file === "" ? "" : join(dirname(file), folderNameOf(nodeId), basename(file)));
+  // Without a certificate of its own, the broker uses that of the first one.
+  const hasOwnCertificate = existsSync(own(tls.certFile));
   const peerAdvertise = first.peerAdvertise || (peers.find((peer) => peer.nodeId === first.nodeId)?.address ?? "");
   const firstAddress = peerAdvertise || first.peerListen;
   const named = [...new Set([firstAddress, ...peers.map(({ address }) => address), ...first.join])];
@@ -59,6 +79,6 @@ function furtherBroker(first: Config, place: number): Config {
     join: named.length > 1 ? named : onMachine,
     http: { ...http, listen: shifted(http.listen) },
     ...Object.fromEntries(first.protocols.map((protocol) => [protocol.name, shiftedSection(protocol)])),
-    tls: { ...tls, certFile: own(tls.certFile), keyFile: own(tls.keyFile) },
+    tls: hasOwnCertificate ? { ...tls, certFile: own(tls.certFile), keyFile: own(tls.keyFile) } : tls,
   };
 }

@@ -1,7 +1,7 @@
 /** Finds settings from which the further brokers of a machine cannot be derived. */
 import { hostOf, isWildcard, portOf } from "../../base/address.js";
 import { limits } from "../../base/limits.js";
-import { listenersOf } from "./listeners.js";
+import { listenersOf, sharedSettingsOf } from "./listeners.js";
 import { listeningAddresses, type NamedAddress } from "./listening-addresses.js";
 import type { Config, Resolved } from "./settings.js";
 
@@ -32,17 +32,23 @@ function portProblems(config: Config): string[] {
   const founder = peers.find((peer) => peer.nodeId === nodeId)?.address ?? "";
   const ofListeners = Object.fromEntries(listenersOf(config).map((row) => [row.settingNames.advertise, row.advertise]));
   const advertised = Object.entries({ advertise, peerAdvertise, ...ofListeners, peers: founder }).filter(hasPort);
-  const ports = ([name, address]: NamedAddress): string =>
-    `${portOf(address)} to ${portOf(address) + processes - 1} (${name})`;
-  const overlap = ([, a]: NamedAddress, [, b]: NamedAddress): boolean =>
-    Math.abs(portOf(a) - portOf(b)) < processes && (hostOf(a) === hostOf(b) || isWildcard(a) || isWildcard(b));
+  const shared = sharedSettingsOf(config);
+  const lastPort = ([name, address]: NamedAddress): number =>
+    portOf(address) + (shared.includes(name) ? 0 : processes - 1);
+  const ports = (named: NamedAddress): string => {
+    const [name, address] = named;
+    return `${portOf(address)}${shared.includes(name) ? "" : ` to ${lastPort(named)}`} (${name})`;
+  };
+  const onSameHost = (a: string, b: string): boolean => hostOf(a) === hostOf(b) || isWildcard(a) || isWildcard(b);
+  const overlap = (a: NamedAddress, b: NamedAddress): boolean =>
+    portOf(a[1]) <= lastPort(b) && portOf(b[1]) <= lastPort(a) && onSameHost(a[1], b[1]);
   const apart = `set ports that are at least ${processes} apart`;
   const otherFounders = peers
     .filter((peer) => peer.nodeId !== nodeId)
     .map((peer): NamedAddress => [`broker ${peer.nodeId}`, peer.address]);
   return [
     ...[...listening, ...advertised]
-      .filter(([, address]) => portOf(address) + processes - 1 > PORT_MAX)
+      .filter((named) => lastPort(named) > PORT_MAX)
       .map(
         (named) => `${processes} processes need the ports ${ports(named)}; the limit is ${PORT_MAX}: set a lower port`,
       ),

@@ -10,6 +10,7 @@ import type { SettingsByName } from "../../base/settings/protocol-settings.js";
 import { shortened, shown } from "../../base/shown.js";
 import { suggest } from "../../base/text/suggest.js";
 import { contradictions } from "./contradictions.js";
+import { AUTO } from "./machine-settings.js";
 import { type Config, flagOf, type Resolved, type SettingTable, variableOf } from "./settings.js";
 
 /** The variables that tell a command its cluster. `quire mirror` has them once for each of its two clusters. */
@@ -42,6 +43,11 @@ const OTHER_VARIABLES = [
 
 const PROBLEMS_LISTED_MAX = 20;
 
+export interface ProcessRange {
+  readonly min: number;
+  readonly max: number;
+}
+
 export interface Sources {
   /**
    * The settings file. `content` is its parsed YAML or JSON, in which settings are nested (`log: { level: … }`) or
@@ -51,6 +57,8 @@ export interface Sources {
   readonly environment?: Readonly<Record<string, string | undefined>>;
   /** The keys are flags without their leading dashes: `node-id`. */
   readonly flags?: Readonly<Record<string, unknown>>;
+  /** Returns the numbers from which `processes: auto` chooses. Default: 1, for the settings of another machine. */
+  readonly autoProcesses?: (config: Config) => ProcessRange;
 }
 
 interface Given {
@@ -94,12 +102,32 @@ export function resolveSettings({ settings, protocols }: SettingTable, sources: 
     values[name] = former.value;
     origins[name] = `compatibility ${release}`;
   }
-  const config = nest({ ...values, protocols, given: given.map(({ name }) => name) });
-  const resolved = { config, origins: origins as Resolved["origins"], warnings };
+  const hasAutoProcesses = values["processes"] === AUTO;
+  const config = nest({ ...values, protocols, given: given.map(({ name }) => name), hasAutoProcesses });
+  const asGiven = { config, origins: origins as Resolved["origins"], warnings };
+  const resolved = hasAutoProcesses && problems.length === 0 ? withAutoProcesses(asGiven, sources) : asGiven;
   if (problems.length === 0) problems.push(...contradictions(resolved));
   if (problems.length > 0)
     throw new QuireError("INVALID_SETTING", listed(problems), { details: { problems: problems.length } });
   return resolved;
+}
+
+/** Chooses the highest number of processes that the other settings allow. Nearby ports may limit it. */
+function withAutoProcesses({ config, origins, warnings }: Resolved, { autoProcesses }: Sources): Resolved {
+  const { min, max } = autoProcesses?.(config) ?? { min: 1, max: 1 };
+  const implied = (["sharePorts", "shareQuotas"] as const).filter((name) => origins[name] === "default");
+  const withCount = (processes: number): Resolved => ({
+    config: { ...config, ...Object.fromEntries(implied.map((name) => [name, true])), processes },
+    origins: {
+      ...origins,
+      ...Object.fromEntries(implied.map((name) => [name, "processes auto"])),
+      processes: `auto, ${origins.processes}`,
+    },
+    warnings,
+  });
+  let count = max;
+  while (count > min && contradictions(withCount(count)).length > 0) count -= 1;
+  return withCount(count);
 }
 
 /** @throws QuireError INVALID_SETTING if a variable that begins with `QUIRE_` is unknown */

@@ -22,6 +22,7 @@ import {
 import type { HasProtocols, ProtocolSettings, SettingsByName, ValueOf } from "../../base/settings/protocol-settings.js";
 import { topicBounds } from "../../base/topics/topic-settings.js";
 import { listenerSettings } from "./listener-settings.js";
+import { machineSettings } from "./machine-settings.js";
 import { securitySettings } from "./security-settings.js";
 import { tieringSettings } from "./tiering-settings.js";
 
@@ -91,29 +92,7 @@ const settingsBeforeProtocols = {
     lengthMax: limits.rackLength,
     doc: "Rack of this broker. The replicas of a partition are spread over racks, and clients can read from their own.",
   }),
-  machine: text({
-    default: "",
-    lengthMax: 255,
-    doc:
-      "Name of this broker's machine. Replicas are spread over machines. " +
-      "The brokers of `processes` share a machine automatically.",
-  }),
-  processes: integer({
-    default: 1,
-    min: 1,
-    max: limits.processesPerMachine,
-    doc:
-      "Number of brokers that `quire server` runs on this machine. " +
-      "Each additional one adds 1,000 to the node id and 1 to every port.",
-  }),
-  memoryBytes: bytes({
-    default: 0,
-    min: 0,
-    max: 1024 * GIB,
-    doc:
-      "Memory from which each broker sizes its heap; less than 256 MiB counts as 256 MiB. " +
-      "0: the memory of the machine or container, divided by `processes`.",
-  }),
+  ...machineSettings,
 
   "http.listen": address({
     default: "127.0.0.1:9601",
@@ -441,6 +420,8 @@ export type Config = TopLevel & HasProtocols & HasGiven & { readonly [S in Secti
 interface HasGiven {
   /** The full names of the settings that somebody has set. */
   readonly given: readonly string[];
+  /** Whether the value of `processes` was chosen for `auto`. */
+  readonly hasAutoProcesses: boolean;
 }
 
 export interface Resolved {

@@ -10,7 +10,7 @@ import type { ClientSession, ClientSessionOptions } from "./client-session.js";
 import type { CloseReason } from "./connection-refusal.js";
 import type { FleetSettings, ListenerLimits } from "./listener-limits.js";
 import type { RequestBudget } from "./request-budget.js";
-import type { ByteSocket } from "./socket-port.js";
+import type { ByteSocket, ReceiveSockets } from "./socket-port.js";
 
 /** Call `start` and `stop` once each. */
 export interface Listener {
@@ -34,6 +34,8 @@ export interface ListenerPort {
   readonly advertise: string;
   /** The setting of `listen`. Default: `NAME.listen`. */
   readonly setting?: string;
+  /** Present if the brokers of this machine share the port. */
+  readonly receiveSockets?: ReceiveSockets | undefined;
   readonly fleet?: FleetSettings;
   /** See `ListenerRow`. */
   readonly repeats?: string;

@@ -1,7 +1,7 @@
 import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
-import { createServer, isIPv6, type Socket } from "node:net";
+import { createServer, isIPv6, type Server, type Socket } from "node:net";
 import { splitAddress } from "../../base/address.js";
 import { securityOf } from "../../wire/tls/connection-security.js";
 import { TlsGate } from "../../wire/tls/tls-gate.js";
@@ -12,6 +12,7 @@ const KEEP_ALIVE_MS = 60_000;
 
 export const listenNodeSockets: ListenSockets = async ({
   address,
+  receiveSockets,
   tls,
   protocolGate,
   proxyGate,
@@ -32,15 +33,17 @@ export const listenNodeSockets: ListenSockets = async ({
   protocolGate?.guard(server);
   gate?.guard(server);
   proxyGate?.guard(server);
-  await once(
-    server.listen({ ...splitAddress(address), ...(isForFleet && { backlog: fleetLimits.listenBacklog }) }),
-    "listening",
-  );
+  const stopReceiving = await receiveSockets?.(address, admitTo(server));
+  if (stopReceiving === undefined) {
+    server.listen({ ...splitAddress(address), ...(isForFleet && { backlog: fleetLimits.listenBacklog }) });
+    await once(server, "listening");
+  }
   server.on("error", failed);
   return {
     descriptorsMax,
     resolve: async (host) => (await lookup(host, { family: 4 })).address,
     close() {
+      stopReceiving?.();
       server.close();
       proxyGate?.close();
       gate?.close();
@@ -48,6 +51,20 @@ export const listenNodeSockets: ListenSockets = async ({
     },
   };
 };
+
+/** Returns a function that treats a connection from the supervisor like one that `server` has accepted. */
+function admitTo(server: Server): (socket: Socket) => void {
+  let open = 0;
+  return (socket) => {
+    if (open >= server.maxConnections) return void socket.destroy();
+    open += 1;
+    socket.once("close", () => {
+      open -= 1;
+    });
+    socket.allowHalfOpen = true;
+    server.emit("connection", socket.setNoDelay().setKeepAlive(true, KEEP_ALIVE_MS));
+  };
+}
 
 async function readDescriptorsMax(): Promise<number | undefined> {
   // Only Linux has this file.

@@ -25,9 +25,17 @@ export interface Peer {
   readonly security: ConnectionSecurity;
 }
 
+/**
+ * Takes connections that the supervisor accepts at an address of the whole machine. Resolves with the function that
+ * ends this, or rejects with the error of the system if the address is not available.
+ */
+export type ReceiveSockets = (address: string, accept: (socket: Socket) => void) => Promise<() => void>;
+
 export interface ListenOptions {
   /** `host:port`. */
   readonly address: string;
+  /** Present if the brokers of a machine share the port. Only the adapter for a real network uses it. */
+  readonly receiveSockets?: ReceiveSockets | undefined;
   /** Undefined without a certificate. Only the adapter for a real network uses it. */
   readonly tls: PortTls | undefined;
   /** Answers clients that need another port. Only the adapter for a real network uses it. */

@@ -126,9 +126,10 @@ class PortListener implements SocketListener {
 
   #listenAt(listen: string, setting: string): Promise<ListeningPort> {
     const { listenSockets, tls, logger } = this.#options;
-    const { name, title, fleet } = this.#port;
+    const { name, title, fleet, receiveSockets } = this.#port;
     return listenSockets({
       address: listen,
+      receiveSockets,
       tls: tls?.(name),
       protocolGate: this.#options.protocolGate?.(name),
       proxyGate: this.#options.proxyGate?.(name),

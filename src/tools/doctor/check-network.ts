@@ -5,7 +5,7 @@ import { decodeFoundingRecord } from "../../core/cluster/formation/cluster-membe
 import type { ProbeAnswer } from "../../core/cluster/formation/formation-types.js";
 import type { Identity } from "../../core/storage/identity.js";
 import { advertisedAddress, freeAddress } from "../../node/addresses.js";
-import { clientsOf, listenersOn } from "../../server/config/listeners.js";
+import { clientsOf, listenersOn, sharedSettingsOf } from "../../server/config/listeners.js";
 import { listeningAddresses } from "../../server/config/listening-addresses.js";
 import type { Config } from "../../server/config/settings.js";
 import { moveAwayCommand } from "./check-folder.js";
@@ -35,6 +35,8 @@ export async function checkOwnAddresses(config: Config, isRunning: boolean): Pro
   const findings: Finding[] = [];
   const listening = listeningAddresses(config);
   for (const [setting, address] of isRunning ? [] : listening) {
+    // The supervisor keeps a shared port open for the other brokers of the machine.
+    if (sharedSettingsOf(config).includes(setting)) continue;
     const meaning = setting === "http.listen" ? "The broker cannot serve its console, metrics and probes." : undefined;
     await freeAddress(setting, address).catch((thrown: unknown) =>
       findings.push(refusal("network", toQuireError(thrown).message, meaning)),

@@ -1,6 +1,9 @@
-/** Checks what the resolution of the settings does not refuse: an open broker, and the expiry of certificates. */
-import { formatDuration } from "../../base/text/format.js";
+/** Checks what valid settings still allow: an open broker, idle cores, and expiring certificates. */
+import { join } from "node:path";
+import { formatBytes, formatDuration } from "../../base/text/format.js";
+import { fittingProcesses, type MachineSize } from "../../node/machine-size.js";
 import { exposureOf } from "../../server/config/exposure.js";
+import { PROCESSES_FILE } from "../../server/config/machine-brokers.js";
 import type { Config } from "../../server/config/settings.js";
 import type { CertificateExpiry } from "../../wire/tls/check-material.js";
 import { type Finding, ok, warning } from "./finding.js";
@@ -15,6 +18,27 @@ export function checkSettings(config: Config): Finding {
     meaning: "Everybody in its network may be able to read, change and delete its data.",
     remedy: "Set tls.mode to require and auth.mode to required, in the steps of docs/operate/security.md.",
   });
+}
+
+/** Warns if the machine has cores and memory for twice as many brokers. A smaller gain is not worth a restart. */
+export function checkCores(config: Config, size: MachineSize): Finding[] {
+  const { processes, dataFolder } = config;
+  const fitting = fittingProcesses(size, config.memoryBytes);
+  // A broker that only its own machine reaches shares the cores with its clients.
+  const isLocal = exposureOf(config).addresses.length === 0;
+  if (isLocal || fitting < 2 * processes) return [];
+  const summary =
+    `${size.cores} cores and ${formatBytes(size.memoryBytes)} of memory are enough for ${fitting} brokers, ` +
+    `but processes is ${processes}`;
+  const change = config.hasAutoProcesses
+    ? `Delete ${join(dataFolder, PROCESSES_FILE)}, so that auto chooses again, or set processes to ${fitting}.`
+    : "Set processes to auto, unless other programs need these cores.";
+  return [
+    warning("cores", summary, {
+      meaning: "A broker uses about one and a half cores, so the other cores stay idle under any load.",
+      remedy: `${change} docs/operate/scaling.md lists what to check before the restart.`,
+    }),
+  ];
 }
 
 /** The certificates have passed the checks of a start, so none has expired. */

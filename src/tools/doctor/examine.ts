@@ -7,6 +7,7 @@ import { isLost } from "../../core/cluster/lost-broker.js";
 import { nodeFiles } from "../../core/storage/disk/node-files.js";
 import { type Identity, readIdentity } from "../../core/storage/identity.js";
 import { TimeFile } from "../../core/storage/time-file.js";
+import type { MachineSize } from "../../node/machine-size.js";
 import type { Config } from "../../server/config/settings.js";
 import { checkClock } from "./check-clock.js";
 import { type ContentsOptions, checkContents } from "./check-contents.js";
@@ -14,7 +15,7 @@ import { checkDisk } from "./check-disk.js";
 import { checkFolder } from "./check-folder.js";
 import { checkOwnAddresses, judgePeer, type PeerAddress, type ProbedPeer, peerName } from "./check-network.js";
 import { checkQuorums, IF_DOUBT_HALTS, type Leaderless } from "./check-quorums.js";
-import { checkExpiries, checkSettings } from "./check-settings.js";
+import { checkCores, checkExpiries, checkSettings } from "./check-settings.js";
 import { checkStore } from "./check-store.js";
 import { isInUse } from "./disk-copy.js";
 import { type Finding, refusal, skipped, warning } from "./finding.js";
@@ -42,6 +43,8 @@ export interface KnownBroker {
 export interface ExamineOptions extends ContentsOptions {
   /** The settings of all brokers of this machine. */
   readonly machine: readonly Config[];
+  /** Without it, idle cores are not reported. */
+  readonly size?: MachineSize;
   /** Connects to the examined broker. */
   readonly askCluster: () => Promise<ClusterReport>;
   /** Connects to other brokers, at these addresses for clients. */
@@ -91,6 +94,7 @@ export async function examine(options: ExamineOptions): Promise<Examination> {
   const missing = (await missingBrokers(peers, folder.identity, options.machine)).filter((id) => !running.has(id));
   const findings = [
     checkSettings(config),
+    ...(options.size === undefined ? [] : checkCores(config, options.size)),
     ...certificates,
     ...folder.findings,
     ...(isRunning ? [NEEDS_STOP] : (stored?.findings ?? [])),

@@ -1,5 +1,6 @@
 export type CheckName =
   | "settings"
+  | "cores"
   | "certificates"
   | "folder"
   | "database"

@@ -126,6 +126,14 @@ export class GrpcServer extends Server implements RpcServer {
     };
   }
 
+  injector(): (socket: Socket) => void {
+    const injector = this.createConnectionInjector(serverCredentials());
+    return (socket) => {
+      if (this.#sockets.size >= limits.connectionsPerServer) socket.destroy();
+      else injector.injectConnection(socket);
+    };
+  }
+
   refuseUnknownMethods(error: QuireError | undefined): void {
     this.#guard.unknownMethodError = error;
   }

@@ -1,4 +1,5 @@
 /** How a certificate names a broker. */
+import { limits } from "../../base/limits.js";
 
 export const BROKER_URI_PREFIX = "urn:quire:broker:";
 
@@ -19,4 +20,11 @@ export const hasBrokerUri = (altNames: string | undefined): boolean => brokerNam
 export function nodeIdIn(altNames: string | undefined): number | undefined {
   const [name = "", ...others] = brokerNames(altNames);
   return others.length === 0 && /^[1-9]\d{0,8}$/.test(name) ? Number(name) : undefined;
+}
+
+/** Whether a certificate is valid for a node id: its own, or one that the setting `processes` derives from it. */
+export function certifies({ certified, claimed }: { readonly certified: number; readonly claimed: number }): boolean {
+  const isOnMachine =
+    claimed % limits.nodeIdStep === certified && claimed < limits.processesPerMachine * limits.nodeIdStep;
+  return claimed === certified || isOnMachine;
 }

@@ -2,7 +2,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { QuireError } from "../../base/errors.js";
-import { BROKER_URI_PREFIX, nodeIdIn } from "./certificate-names.js";
+import { BROKER_URI_PREFIX, certifies, nodeIdIn } from "./certificate-names.js";
 import { isSignedBy } from "./client-authorities.js";
 import { certificateBlocks, contextOptions, type TlsMaterial } from "./tls-material.js";
 
@@ -206,7 +206,7 @@ function holderProblem(certificate: X509Certificate, nodeId: number): string | u
       "is not the certificate of a broker; " +
       `it must have the URI ${BROKER_URI_PREFIX}${nodeId} as an alternative name`
     );
-  if (named !== nodeId)
+  if (!certifies({ certified: named, claimed: nodeId }))
     return (
       `is the certificate of broker ${named}, but this is broker ${nodeId}; ` +
       "use the files of this broker, or correct nodeId"

@@ -123,3 +123,13 @@ test("wrong hosts and names are refused before anything is written, and nothing 
 test("an empty folder name means the working directory, also for the check that it is empty", () => {
   assert.deepEqual(namesIn(""), namesIn("."));
 });
+
+test("machines use all their cores, also one that is added later, but brokers on one machine do not", async () => {
+  using space = new Workspace();
+  await space.succeed("init", "a", "b", "c");
+  await space.succeed("broker", "add", "d");
+  for (const nodeId of [1, 4]) assert.ok(configOf(space, nodeId).hasAutoProcesses);
+  using local = new Workspace();
+  await local.succeed("init", "localhost", "localhost", "localhost");
+  assert.ok(!configOf(local, 1).hasAutoProcesses);
+});

@@ -7,6 +7,7 @@ import { checkMachine } from "../../../src/cli/machine/check-machine.js";
 import { encodeCheckedJson } from "../../../src/core/storage/checked-json.js";
 import { newBrokers } from "../../../src/node/new-brokers.js";
 import { resolve } from "../../../src/node/settings.js";
+import { machineBrokers } from "../../../src/server/config/machine-brokers.js";
 
 const check = (content: object): void => checkMachine(resolve({ file: { name: "quire.yaml", content } }).config);
 
@@ -30,17 +31,17 @@ test("too few processes for the brokers that have data are refused", (context) =
   }
 });
 
-test("a missing certificate of a further broker is refused with the command that issues it", (context) => {
+test("a further broker keeps a certificate of its own, and otherwise uses that of the first one", (context) => {
   const folder = folderWith(context, 1001, "broker.crt");
   const tls = {
     certFile: join(folder, "broker.crt"),
     keyFile: join(folder, "broker.key"),
     caFile: join(folder, "ca.crt"),
   };
-  check({ dataFolder: folder, tls, processes: 2 });
-  assert.throws(
-    () => check({ dataFolder: folder, tls, processes: 3, advertise: "big.example:9701" }),
-    /quire certs issue --broker 2001 --host big.example/,
+  const { config } = resolve({ file: { name: "quire.yaml", content: { tls, processes: 3 } } });
+  assert.deepEqual(
+    machineBrokers(config).map((broker) => [broker.tls.certFile, broker.tls.keyFile]),
+    [folder, join(folder, "broker-1001"), folder].map((own) => [join(own, "broker.crt"), join(own, "broker.key")]),
   );
 });
 

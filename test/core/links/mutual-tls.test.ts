@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { type TestContext, test } from "node:test";
 import { nodeId, replicaId } from "../../../src/base/ids.js";
 import { silentLogger } from "../../../src/base/ports.js";
+import { requireFeature } from "../../../src/base/refusals.js";
 import { systemClock, systemRandom } from "../../../src/base/system-ports.js";
 import type { BrokerInfo } from "../../../src/core/cluster/view.js";
 import { GrpcFormationPeers } from "../../../src/core/links/grpc-formation-peers.js";
@@ -40,7 +41,7 @@ const identity = (id: number) => ({
 const nothing = (): undefined => undefined;
 
 /** Starts the port of broker 1, of whose cluster brokers 1 and 2 are members. Without `files`, the port has no TLS. */
-async function serve(context: TestContext, files: CertificateFiles | undefined) {
+async function serve(context: TestContext, files: CertificateFiles | undefined, featureLevel = 11) {
   const [failures, registered] = [[] as string[], [] as number[]];
   const events = {
     onMessage: nothing,
@@ -84,6 +85,7 @@ async function serve(context: TestContext, files: CertificateFiles | undefined) 
       network: () => network,
       admin: () => admin,
       isMember: (id) => id <= 2,
+      requireFeature: (feature) => requireFeature(featureLevel, feature),
       peers: { forwardRegister: () => assert.fail() },
     },
     ...{ controllerPeerAddress: nothing, completeness: nothing, moves: nothing, statistics: nothing },
@@ -189,4 +191,28 @@ test("a link is refused if its Hello names another broker than its certificate",
   };
   assert.match(await refusalOf(2), /claims to be broker 2, but its certificate is that of broker 3/);
   assert.match(await refusalOf(3), /does not know yet that broker 3 belongs to this cluster/);
+});
+
+test("a certificate is also valid for the further brokers of its machine, and for no others", async (context) => {
+  const { address, registered } = await serve(context, ours.broker(1));
+  const { peers } = dialer(context, ours.broker(2));
+  await peers.probe(address, 2001);
+  await assert.rejects(peers.probe(address, 1002), /that of broker 1, not of broker 1002/);
+  await peers.register(address, info(1002));
+  for (const other of [1003, 64_002])
+    await assert.rejects(peers.register(address, info(other)), { reason: "CLUSTER_MISMATCH" });
+  const further = dialer(context, await ours.issue({ broker: 1002 })).peers;
+  for (const other of [2, 2002])
+    await assert.rejects(further.register(address, info(other)), { reason: "CLUSTER_MISMATCH" });
+  assert.deepEqual(registered, [1002]);
+});
+
+test("a further broker joins with the certificate of its machine only from feature level 11", async (context) => {
+  const { address, registered } = await serve(context, ours.broker(1), 10);
+  await assert.rejects(
+    dialer(context, ours.broker(2)).peers.register(address, info(1002)),
+    /one certificate for all brokers/,
+  );
+  await dialer(context, await ours.issue({ broker: 1002 })).peers.register(address, info(1002));
+  assert.deepEqual(registered, [1002]);
 });

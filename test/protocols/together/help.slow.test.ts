@@ -28,6 +28,7 @@ test("the help of the program and of each group of commands lists all their comm
     "connection",
     "cluster",
     "broker",
+    "machine",
     "partition",
     "move",
     "verify",

@@ -9,7 +9,7 @@ import { node } from "../../core/cluster/examples.js";
 
 const configOf = (content: object) => resolve({ file: { name: "quire.yaml", content } }).config;
 
-test("the first broker has the given settings, and each further one its own id, ports, folder and certificate", () => {
+test("the first broker has the given settings, and each further one its own id, ports and folder", () => {
   const given = configOf({
     ...{
       processes: 3,
@@ -31,11 +31,6 @@ test("the first broker has the given settings, and each further one its own id, 
     ...{ peers: [], join: ["b:9801", "a:9801", "c:9801"] },
     http: { ...given.http, listen: "127.0.0.1:9603" },
     kafka: { ...kafkaConfig(given), listen: "0.0.0.0:9094" },
-    tls: {
-      ...given.tls,
-      certFile: join("etc", "broker-2002", "broker.crt"),
-      keyFile: join("etc", "broker-2002", "broker.key"),
-    },
   });
 });
 
@@ -75,4 +70,9 @@ test("a further broker of the only machine can join without the first broker", (
     "127.0.0.1:9802",
     "127.0.0.1:9804",
   ]);
+});
+
+test("a protocol whose clients find the leaders keeps a port for each broker, also with sharePorts", () => {
+  const second = machineBrokers(configOf({ processes: 2, sharePorts: true, "kafka.listen": "127.0.0.1:9092" }))[1];
+  assert.deepEqual([second?.listen, second && kafkaConfig(second).listen], ["127.0.0.1:9702", "127.0.0.1:9093"]);
 });

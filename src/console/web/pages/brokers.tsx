@@ -1,4 +1,5 @@
 import { signal, useSignal } from "@preact/signals";
+import { byMachine, machineState } from "../../../base/cluster/by-machine.js";
 import type { BrokerStatistics } from "../../../client/index.js";
 import { diskUse, QUANTITIES, type Quantity } from "../model/broker-resources.js";
 import { standOuts } from "../model/comparison.js";
@@ -47,7 +48,8 @@ export const Brokers = () => (
                 </ActionButton>
               </p>
             ))}
-          <BrokerTable brokers={brokers} />
+          <Machines brokers={brokers} />
+          <BrokerTable brokers={byMachine(brokers).flatMap((machine) => machine.brokers)} />
           {movingPartitions > 0 && <Moves />}
           <Charts brokers={brokers} />
           <Verification brokers={brokers} measuredMs={measuredMs} />
@@ -56,6 +58,66 @@ export const Brokers = () => (
     </Loaded>
   </Page>
 );
+
+/** Shows nothing while each machine has one broker. */
+function Machines({ brokers }: { readonly brokers: readonly BrokerStatistics[] }) {
+  const machines = byMachine(brokers);
+  if (machines.length === brokers.length) return null;
+  const sum = (own: readonly BrokerStatistics[], read: (broker: BrokerStatistics) => number | undefined) =>
+    own.some((broker) => read(broker) !== undefined)
+      ? own.reduce((total, broker) => total + (read(broker) ?? 0), 0)
+      : undefined;
+  const severityOf = (own: readonly BrokerStatistics[]) =>
+    own.some(({ alive }) => !alive) ? "bad" : own.every(({ state }) => state === "active") ? "good" : "warning";
+  return (
+    <>
+      <Table
+        label="Machines"
+        rows={machines}
+        keyOf={({ name }) => name}
+        columns={[
+          {
+            title: "Machine",
+            cell: ({ name, brokers: own }) => (
+              <span class="two-lines">
+                {name}
+                <small>{own.map(({ nodeId }) => nodeId).join(", ")}</small>
+              </span>
+            ),
+          },
+          {
+            title: "State",
+            main: true,
+            cell: ({ brokers: own }) => <Condition severity={severityOf(own)}>{machineState(own)}</Condition>,
+          },
+          {
+            title: "Leads",
+            numeric: true,
+            cell: ({ brokers: own }) => formatCount(sum(own, ({ leaders }) => leaders)),
+          },
+          {
+            title: "Memory",
+            numeric: true,
+            cell: ({ brokers: own }) => formatBytes(sum(own, ({ memoryBytes }) => memoryBytes)),
+          },
+          {
+            title: "In",
+            numeric: true,
+            cell: ({ brokers: own }) => formatByteRate(sum(own, ({ traffic }) => traffic?.bytesIn)),
+          },
+          {
+            title: "Out",
+            numeric: true,
+            cell: ({ brokers: own }) => formatByteRate(sum(own, ({ traffic }) => traffic?.bytesOut)),
+          },
+        ]}
+      />
+      <header class="section-head">
+        <h2>All brokers</h2>
+      </header>
+    </>
+  );
+}
 
 function BrokerTable({ brokers }: { readonly brokers: readonly BrokerStatistics[] }) {
   const marked = Number(route.value.query.get("broker"));

@@ -7,10 +7,13 @@ import { COORDINATOR_TOPIC, isInternalTopic } from "../../../base/topics/coordin
 import { countMachines, countRacks } from "../failure-domains.js";
 import type { BrokerInfo, TopicInfo } from "../view.js";
 
+type Broker = Pick<BrokerInfo, "nodeId" | "machine" | "rack" | "state">;
+type Topic = Pick<TopicInfo, "name" | "replicas">;
+
 /**
  * @throws QuireError NOT_ENOUGH_BROKERS if the brokers that stay cannot hold the metadata or all replicas of a topic
  */
-export function checkEnoughStay(nodeId: NodeId, brokers: Iterable<BrokerInfo>, topics: Iterable<TopicInfo>): void {
+export function checkEnoughStay(nodeId: NodeId, brokers: Iterable<Broker>, topics: Iterable<Topic>): void {
   const staying = [...brokers].filter((broker) => broker.nodeId !== nodeId && broker.state !== "leaving").length;
   if (staying === 0) {
     throw new QuireError(
@@ -29,8 +32,8 @@ export function checkEnoughStay(nodeId: NodeId, brokers: Iterable<BrokerInfo>, t
 }
 
 interface Cluster {
-  readonly brokers: Iterable<BrokerInfo>;
-  readonly topics: Iterable<TopicInfo>;
+  readonly brokers: Iterable<Broker>;
+  readonly topics: Iterable<Topic>;
   /** The number of voters of the metadata. */
   readonly voters: number;
 }
@@ -66,7 +69,7 @@ export function checkDomainsStay(nodeId: NodeId, { brokers, topics, voters }: Cl
 /** Describes a topic that has more replicas than brokers stay, with the remedy. */
 export function lackOfBrokers(
   staying: number,
-  topics: Iterable<TopicInfo>,
+  topics: Iterable<Topic>,
 ): { readonly why: string; readonly replicas: number } | undefined {
   const tooWide = [...topics].filter(({ replicas }) => replicas > staying);
   // The coordinators' topic is named first, because fewer replicas of the other topics would not help.

@@ -77,10 +77,11 @@ export const rocketmqSettings: ProtocolSettings = {
   further: [ROCKETMQ_REMOTING],
   settings,
   contradictions: (config) =>
-    rocketmqConfig(config).vipChannel && config.processes > 2
+    rocketmqConfig(config).vipChannel && config.processes > 2 && !config.sharePorts
       ? [
           `rocketmq.vipChannel needs a port that another of the ${config.processes} processes has; ` +
-            "use at most 2, or start the clients with -Dcom.rocketmq.sendMessageWithVIPChannel=false",
+            "use at most 2, set sharePorts, " +
+            "or start the clients with -Dcom.rocketmq.sendMessageWithVIPChannel=false",
         ]
       : [],
 };

@@ -52,6 +52,7 @@ export class GrpcListener implements Listener {
   readonly #server: RpcServer;
   readonly #stopping = new AbortController();
   #pings: Timer | undefined;
+  #stopReceiving: (() => void) | undefined;
 
   constructor(parts: GrpcListenerParts, { service, credentials, arrived, refusalOf }: GrpcProtocol) {
     const { port, routing, guards, logger, metrics, limits } = parts;
@@ -106,7 +107,9 @@ export class GrpcListener implements Listener {
 
   async start(): Promise<void> {
     const { port, routing } = this.#parts;
-    await bindServer(this.#server, port.listen, `${port.name}.listen`);
+    const inject = port.receiveSockets && this.#server.injector?.();
+    if (inject === undefined) await bindServer(this.#server, port.listen, `${port.name}.listen`);
+    else this.#stopReceiving = await port.receiveSockets?.(port.listen, inject);
     const ping = this.#server.ping?.bind(this.#server);
     this.#pings =
       ping &&
@@ -116,6 +119,7 @@ export class GrpcListener implements Listener {
   }
 
   stop(graceMs: number): Promise<void> {
+    this.#stopReceiving?.();
     this.#pings?.cancel();
     this.#stopping.abort(shuttingDown());
     this.calls.closeStreams();

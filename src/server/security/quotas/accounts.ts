@@ -17,6 +17,8 @@ export class Account {
   readonly buckets = new Map<Rate, { readonly bucket: RateBucket; readonly quota: Quota }>();
   /** The addresses of the open connections. */
   readonly connections = new Set<string>();
+  /** With `shareQuotas`, the connections to the other brokers of the machine, by node id. */
+  readonly elsewhere = new Map<number, { readonly connections: ReadonlySet<string>; readonly untilMs: number }>();
   waitingCalls = 0;
   /** The size of the records in the waiting calls. */
   waitingBytes = 0;
@@ -36,9 +38,21 @@ export class Account {
     return bucket;
   }
 
+  /** Whether a connection with this identity would be one too many. One that counts already never is. */
+  wouldExceed(limit: number, identity: string): boolean {
+    if (this.connections.has(identity)) return false;
+    let count = this.connections.size;
+    for (const { connections } of this.elsewhere.values()) {
+      if (connections.has(identity)) return false;
+      count += connections.size;
+    }
+    return count >= limit;
+  }
+
   isUnused(nowMs: number): boolean {
     return (
       this.connections.size === 0 &&
+      this.elsewhere.size === 0 &&
       this.waitingCalls === 0 &&
       [...this.buckets.values()].every(({ bucket }) => bucket.isFull(nowMs))
     );
@@ -55,6 +69,8 @@ export class Accounts {
    * again.
    */
   generation = 0;
+  /** Called after an account was added. */
+  onOpen: (() => void) | undefined;
   readonly #clock: Clock;
   readonly #accounts = new Map<string, Account>();
   readonly #clientIdsByUser = new Map<string, number>();
@@ -75,13 +91,13 @@ export class Accounts {
    */
   of(quota: Quota, client: Client): Account {
     const user = quota.user === "" ? "" : (client.user ?? "");
-    if (quota.clientId === "") return this.#open(JSON.stringify([user]), undefined);
+    if (quota.clientId === "") return this.open(JSON.stringify([user]), undefined);
     const key = JSON.stringify([user, client.clientId]);
-    if (quota.clientId !== "*" || this.#accounts.has(key)) return this.#open(key, undefined);
+    if (quota.clientId !== "*" || this.#accounts.has(key)) return this.open(key, undefined);
     const isFull =
       this.#clientIds >= CLIENT_IDS_MAX ||
       (user !== "" && (this.#clientIdsByUser.get(user) ?? 0) >= CLIENT_IDS_PER_USER_MAX);
-    return isFull ? this.#open(JSON.stringify([user, null]), undefined) : this.#open(key, user);
+    return isFull ? this.open(JSON.stringify([user, null]), undefined) : this.open(key, user);
   }
 
   /** Applies changed quotas. The debt under a limit that was removed is cancelled. */
@@ -97,13 +113,19 @@ export class Accounts {
     }
   }
 
-  #open(key: string, countsFor: string | undefined): Account {
+  entries(): Iterable<[key: string, account: Account]> {
+    return this.#accounts;
+  }
+
+  /** Returns the account with this key, which is the same on all brokers. */
+  open(key: string, countsFor: string | undefined): Account {
     const known = this.#accounts.get(key);
     if (known !== undefined) return known;
     const account = new Account(countsFor);
     this.#accounts.set(key, account);
     this.#count(account, 1);
     this.#scheduleSweep();
+    this.onOpen?.();
     return account;
   }
 

@@ -30,9 +30,7 @@ export class ConnectionCounts {
    * the limit was lowered.
    */
   excess({ client, connectionLimits }: Meter, { address, identity = address }: CountedConnection): Excess | undefined {
-    const full = connectionLimits.find(
-      ({ quota, account: { connections } }) => !connections.has(identity) && connections.size >= quota.connections,
-    );
+    const full = connectionLimits.find(({ quota, account }) => account.wouldExceed(quota.connections, identity));
     return full && { client, quota: full.quota, limit: "connections", delayMs: RETRY_AFTER_MS };
   }
 

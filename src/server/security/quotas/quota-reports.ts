@@ -22,6 +22,14 @@ export const throttleOf = ({ quota, limit, delayMs }: Excess): Throttle => ({
   delayMs,
 });
 
+interface QuotaReportsOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  /** For which unit a quota counts. */
+  readonly scope: "broker" | "machine";
+}
+
 /**
  * Reports delays and refusals in the metrics and the log. The labels are those of the quota, so clients cannot create
  * time series.
@@ -30,14 +38,12 @@ export class QuotaReports {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #metrics: Metrics;
+  readonly #scope: QuotaReportsOptions["scope"];
   readonly #logged = new Set<string>();
   #periodEndMs = Number.NEGATIVE_INFINITY;
 
-  constructor({
-    clock,
-    logger,
-    metrics,
-  }: { readonly clock: Clock; readonly logger: Logger; readonly metrics: Metrics }) {
+  constructor({ clock, logger, metrics, scope }: QuotaReportsOptions) {
+    this.#scope = scope;
     this.#clock = clock;
     this.#logger = logger;
     this.#metrics = metrics;
@@ -60,7 +66,8 @@ export class QuotaReports {
     const owner = [user === "" ? [] : `user ${user}`, clientId === "" ? [] : `client id ${clientId}`]
       .flat()
       .join(" and ");
-    return new QuireError("THROTTLED", `the quota of ${owner} limits ${quota} to ${limit} on this broker, and ${why}`, {
+    const message = `the quota of ${owner} limits ${quota} to ${limit} on this ${this.#scope}, and ${why}`;
+    return new QuireError("THROTTLED", message, {
       details: { quota, limit, user, clientId },
       retryAfterMs: delayMs,
     });

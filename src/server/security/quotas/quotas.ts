@@ -5,6 +5,7 @@ import { ConnectionCounts, type CountedConnection } from "./connection-counts.js
 import { Meter, type MeterParts } from "./meter.js";
 import type { Client } from "./precedence.js";
 import { QuotaReports, throttleOf } from "./quota-reports.js";
+import { SharedUse, type Sharing } from "./shared-use.js";
 import { type Waiter, WaitingRoom } from "./waiting-room.js";
 
 export interface QuotasOptions {
@@ -14,6 +15,8 @@ export interface QuotasOptions {
   readonly metrics: Metrics;
   /** The maximum number of calls that wait for their quotas. */
   readonly waitingCallsMax: number;
+  /** Present if the quotas count once for all brokers of the machine. */
+  readonly sharing?: Sharing | undefined;
 }
 
 /** Enforces the quotas on one broker, for any protocol. */
@@ -25,10 +28,11 @@ export class Quotas {
   readonly #streams = new Map<Meter, CountedConnection>();
 
   constructor(options: QuotasOptions) {
-    const { access, clock, waitingCallsMax } = options;
+    const { access, clock, waitingCallsMax, sharing } = options;
     const accounts = new Accounts(clock);
     this.#parts = { access, accounts, clock };
-    this.#reports = new QuotaReports(options);
+    if (sharing !== undefined) new SharedUse({ ...sharing, ...this.#parts });
+    this.#reports = new QuotaReports({ ...options, scope: sharing === undefined ? "broker" : "machine" });
     this.room = new WaitingRoom(clock, this.#reports, waitingCallsMax);
     access.watch(() => {
       accounts.update(access);

@@ -9,6 +9,7 @@ export class RateBucket {
   /** The total that may be taken up to `#updatedMs`. */
   #granted: number;
   #updatedMs: number;
+  #unreported = 0;
 
   constructor(perSecond: number, nowMs: number) {
     this.#perSecond = perSecond;
@@ -31,11 +32,27 @@ export class RateBucket {
   take(amount: number, nowMs: number): void {
     this.#refill(nowMs);
     this.#taken += amount;
+    this.#unreported += amount;
+  }
+
+  /** Counts what another broker of the machine has taken, or given back if the amount is negative. */
+  takeElsewhere(amount: number, nowMs: number): void {
+    this.#refill(nowMs);
+    if (amount > 0) this.#taken += amount;
+    else this.#granted -= amount;
+  }
+
+  /** Returns what this broker has taken and not given back since the last call. */
+  report(): number {
+    const amount = this.#unreported;
+    this.#unreported = 0;
+    return amount;
   }
 
   /** Returns an amount that was taken for work that is not done. */
   giveBack(amount: number): void {
     this.#granted += amount;
+    this.#unreported -= amount;
   }
 
   /** Returns the whole milliseconds until the turn of a place. */
