@@ -9,7 +9,10 @@ test("the chart's hook marks all brokers as leaving before it waits for one, so 
   const folder = mkdtempSync(join(tmpdir(), "quire-hook-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const status = JSON.stringify({
-    brokers: [3, 4, 5].map((nodeId) => ({ nodeId, address: `quire-${nodeId}.pods:9701` })),
+    brokers: [
+      ...[3, 4, 5].map((nodeId) => ({ nodeId, address: `quire-${nodeId}.pods:9701` })),
+      ...[3, 4].map((pod) => ({ nodeId: 1_000 + pod, address: `quire-${pod}.pods:9702` })),
+    ],
   });
   writeFileSync(
     join(folder, "quire"),
@@ -22,8 +25,10 @@ test("the chart's hook marks all brokers as leaving before it waits for one, so 
     encoding: "utf8",
   });
   assert.deepEqual(commands.trim().split("\n"), [
+    "broker remove 1004 --yes --no-wait",
     "broker remove 5 --yes --no-wait",
     "broker remove 4 --yes --no-wait",
+    "broker remove 1004 --yes",
     "broker remove 5 --yes",
     "broker remove 4 --yes",
   ]);

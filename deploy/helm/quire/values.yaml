@@ -8,7 +8,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# The number of brokers. Pod N is broker N. Change it only with `helm upgrade`, which first moves the replicas off the brokers that leave.
+# The number of pods. Pod N runs broker N. Change it only with `helm upgrade`, which first moves the replicas off the brokers that leave.
 replicas: 3
 # The brokers that create the cluster; all others join it. It never changes, and `replicas` is never lower.
 founders: 3
@@ -35,6 +35,7 @@ administrator: admin
 # Further settings of the brokers, as in quire.yaml: { topics: { retentionMs: 30d } }. A change restarts them one at a time.
 # A listener, such as { kafka: { listen: "0.0.0.0:9092" } }, adds its port to the brokers and the services.
 # With more `replicas` than any topic has, { balance: { rebuildAfterMs: 30min } } rebuilds the replicas of a pod that stays down on the others.
+# For production, set { processes: auto }, and give each pod 1 GiB for every two cores. It then runs one broker for every two cores.
 settings: {}
 # Further environment variables, in the form of Kubernetes.
 env: []
@@ -71,6 +72,9 @@ resources:
 
 # required: no two brokers share a node. preferred: they do if there are too few nodes.
 antiAffinity: required
+# Whether the pods of a node count as one machine, so that the replicas of a partition avoid sharing it.
+# Default: true for a new installation. An upgrade keeps what the installation has.
+nodeIsMachine: null
 # The label of nodes that names their rack, such as topology.kubernetes.io/zone. Pods, and the replicas of each partition, are then spread over the racks.
 # To read the label, the pods get the right to read nodes.
 rackLabel: ""

@@ -20,7 +20,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   ],
   external: EXTERNAL,
   full: [
-    "--set=settings.tiering.store=s3://history,tiering.roleArn=role,serviceAccountAnnotations.note=c",
+    "--set=settings.processes=auto,settings.tiering.store=s3://history,tiering.roleArn=role,serviceAccountAnnotations.note=c",
     "--set=tls.source=cert-manager,replicas=17,rackLabel=topology.kubernetes.io/zone,storage.className=ssd,priorityClassName=high,image.pullSecrets={pull}",
     "--set=nodeSelector.disk=ssd,tolerations[0].operator=Exists,podLabels.team=a,podAnnotations.note=b,env[0].name=TZ,env[0].value=UTC",
     "--set=metrics.serviceMonitor=true,metrics.tokenSecret=token,metrics.labels.release=prometheus",
@@ -71,7 +71,8 @@ test("the chart refuses wrong values, and names the remedy", { skip }, async () 
     ["founders=2", /founders/],
     ["tls.source=off", /source/],
     ["settings.nodeId=1", /settings.nodeId is set by the chart/],
-    ["settings.processes=2", /settings.processes does not work with the chart/],
+    ["settings.machine=a", /would put all pods on one machine/],
+    ["settings.processes=auto,kafkaExternal.advertise=k{id}.example:9094", /reaches only the first broker/],
     ["metrics.serviceMonitor=true", /set metrics.tokenSecret, or/],
     ["settings.tiering.store=/history", /the pods share no folder/],
     ["tiering.keysSecret=keys,tiering.roleArn=role", /set only one/],
@@ -175,5 +176,27 @@ test("the rule for the Prometheus Operator has the alerts unchanged", { skip }, 
   assert.deepEqual(
     (await rendered("PrometheusRule", ...(VARIANTS["full"] ?? []))).spec,
     parse(readFileSync("deploy/alerts.yml", "utf8")),
+  );
+});
+
+test("a pod's node is its machine in a new installation, and in an older one on request", { skip }, async () => {
+  const sourceWith = async (...flags: string[]) =>
+    (await rendered("StatefulSet", ...flags)).spec.template.spec.containers[0].env.find(
+      ({ name }: { name: string }) => name === "QUIRE_MACHINE",
+    )?.valueFrom.fieldRef.fieldPath;
+  assert.equal(await sourceWith(), "spec.nodeName");
+  assert.equal(await sourceWith("--set=nodeIsMachine=false"), undefined);
+  assert.equal(await sourceWith("--is-upgrade"), undefined);
+  assert.equal(await sourceWith("--is-upgrade", "--set=nodeIsMachine=true"), "spec.nodeName");
+});
+
+test("a pod with several brokers shares its ports, and is probed and scraped as a whole", { skip }, async () => {
+  const flags = "--set=settings.processes=4,settings.shareQuotas=false,metrics.serviceMonitor=true,metrics.open=true";
+  const { sharePorts, shareQuotas } = parse((await rendered("ConfigMap", flags)).data["quire.yaml"]);
+  const { readinessProbe } = (await rendered("StatefulSet", flags)).spec.template.spec.containers[0];
+  const [{ path, honorLabels }] = (await rendered("ServiceMonitor", flags)).spec.endpoints;
+  assert.deepEqual(
+    [sharePorts, shareQuotas, readinessProbe.httpGet.path, path, honorLabels],
+    [true, false, "/machine/completez", "/machine/metrics", true],
   );
 });

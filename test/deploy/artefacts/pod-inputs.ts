@@ -14,7 +14,12 @@ export const expand = (text: string, variables: Variables): string =>
     name === undefined ? "$" : (variables[name] ?? all),
   );
 
-export async function environmentOf(api: ControlPlane, pod: Pod, container: ContainerSpec): Promise<Variables> {
+export async function environmentOf(
+  api: ControlPlane,
+  pod: Pod,
+  container: ContainerSpec,
+  podIp: string,
+): Promise<Variables> {
   const services = await api.list<Service>(`/api/v1/namespaces/${pod.metadata.namespace}/services`);
   const variables: Variables = {
     HOSTNAME: pod.metadata.name,
@@ -23,11 +28,12 @@ export async function environmentOf(api: ControlPlane, pod: Pod, container: Cont
   };
   Object.assign(variables, ...services.filter(({ spec }) => spec.clusterIP !== "None").map(serviceVariables));
   for (const { name, value = "", valueFrom } of container.env)
-    variables[name] = valueFrom ? fieldOf(pod, valueFrom.fieldRef.fieldPath) : expand(value, variables);
+    variables[name] = valueFrom ? fieldOf(pod, valueFrom.fieldRef.fieldPath, podIp) : expand(value, variables);
   return variables;
 }
 
-function fieldOf({ metadata, spec }: Pod, path: string): string {
+function fieldOf({ metadata, spec }: Pod, path: string, podIp: string): string {
+  if (path === "status.podIP") return podIp;
   if (path === "spec.nodeName") return spec.nodeName ?? "";
   return (
     metadata.labels?.[

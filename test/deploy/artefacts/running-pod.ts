@@ -79,7 +79,7 @@ export class RunningPod {
 
   async #runContainer(spec: ContainerSpec): Promise<number | string> {
     const { api, network, image, folder } = this.#context;
-    const env = await environmentOf(api, this.pod, spec);
+    const env = await environmentOf(api, this.pod, spec, this.host.address);
     if (this.#isStopping) return 0;
     const { runAsUser, runAsGroup } = this.pod.spec.securityContext;
     const mounts = (spec.volumeMounts ?? []).map(({ name, mountPath, readOnly = false }) => {

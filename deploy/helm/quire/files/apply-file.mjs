@@ -6,7 +6,8 @@ const quire = (args, output = "inherit") => spawnSync("quire", args, { encoding:
 
 for (;;) {
   const { stdout } = quire(["cluster", "status", "--json"], "pipe");
-  const connected = stdout ? JSON.parse(stdout).brokers.filter(({ alive }) => alive).length : 0;
+  // The further brokers of a pod have node ids above 1000.
+  const connected = stdout ? JSON.parse(stdout).brokers.filter(({ alive, nodeId }) => alive && nodeId < 1000).length : 0;
   if (connected >= Number(process.env.REPLICAS)) break;
   console.error(`${connected} of ${process.env.REPLICAS} brokers are connected.`);
   await setTimeout(5_000);

@@ -15,7 +15,8 @@ const quire = (args, output = "inherit") => spawnSync("quire", args, { encoding:
 const { stdout } = quire(["cluster", "status", "--json", "--timeout", "30s"], "pipe");
 if (!stdout) fail("The cluster does not answer, so nothing was changed. If this change repairs it and does not lower replicas, repeat it with --no-hooks.");
 
-const leaving = JSON.parse(stdout).brokers.filter(({ nodeId, address }) => nodeId > Number(REPLICAS) && address.endsWith(`.${POD_DOMAIN}:9701`));
+// Pod N runs the brokers N, N + 1000 and so on.
+const leaving = JSON.parse(stdout).brokers.filter(({ nodeId, address }) => nodeId % 1000 > Number(REPLICAS) && address.includes(`.${POD_DOMAIN}:`));
 leaving.sort((a, b) => b.nodeId - a.nodeId);
 // All removals begin before the first wait. Otherwise replicas would be copied to brokers that leave next.
 for (const flags of [["--no-wait"], []]) {

@@ -1,10 +1,14 @@
-# Starts the broker of this pod. All pods have the same template, so that scaling restarts none of them.
+# Starts the brokers of this pod. All pods have the same template, so that scaling restarts none of them.
 set -eu
 if [ "$QUIRE_NODE_ID" -le "$FOUNDERS" ]; then
   export QUIRE_PEERS="$FOUNDER_PEERS"
 else
   export QUIRE_JOIN="$FOUNDER_ADDRESSES"
 fi
+# The settings listen at 0.0.0.0, because [::] fails on a node whose kernel has no IPv6.
+case "$POD_IP" in
+  *:*) export QUIRE_LISTEN="${QUIRE_LISTEN:-[::]:9701}" QUIRE_PEER_LISTEN="${QUIRE_PEER_LISTEN:-[::]:9801}" QUIRE_HTTP_LISTEN="${QUIRE_HTTP_LISTEN:-[::]:9601}" ;;
+esac
 if [ -f /run/quire/rack/name ]; then
   QUIRE_RACK="$(cat /run/quire/rack/name)"
   export QUIRE_RACK

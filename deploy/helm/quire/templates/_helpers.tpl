@@ -44,6 +44,17 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ if ne .Values.tls.source "none" }}true{{ end }}
 {{- end }}
 
+{{/* Whether a pod may run several brokers. */}}
+{{- define "quire.hasProcesses" -}}
+{{ if ne (toString (dig "processes" 1 .Values.settings)) "1" }}true{{ end }}
+{{- end }}
+
+{{/* An upgrade keeps the former value, because the number of machines decides how many replicas a new topic gets. */}}
+{{- define "quire.nodeIsMachine" -}}
+{{- $before := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "quire.name" .) | dig "metadata" "annotations" "quire/node-is-machine" (toString .Release.IsInstall) -}}
+{{- if eq (ternary (toString .Values.nodeIsMachine) $before (kindIs "bool" .Values.nodeIsMachine)) "true" }}true{{ end -}}
+{{- end }}
+
 {{- define "quire.brokersSecret" -}}
 {{ .Values.tls.brokersSecret | default (printf "%s-brokers" (include "quire.name" .)) }}
 {{- end }}
@@ -105,7 +116,9 @@ securityContext:
 {{- $_ := set $own "auth" (dict "mode" "required" "administrators" $administrators) -}}
 {{- $_ := set $own "security" (dict "required" true) -}}
 {{- end -}}
-{{- mergeOverwrite (deepCopy .Values.settings) $own | toYaml -}}
+{{- /* The Services have one port for each protocol. */ -}}
+{{- $defaults := ternary (dict "sharePorts" true "shareQuotas" true) dict (not (empty (include "quire.hasProcesses" .))) -}}
+{{- mergeOverwrite $defaults (deepCopy .Values.settings) $own | toYaml -}}
 {{- end }}
 
 {{/* The port of each listener that is on, by its name, as JSON. Apart from http, every section of the settings that has `listen` is a listener, and each `NAMEListen` in it adds a port. */}}
@@ -136,8 +149,11 @@ securityContext:
 {{- range $name := list "nodeId" "dataFolder" "listen" "advertise" "peerListen" "peerAdvertise" "peers" "join" "rack" "tls" "security" -}}
 {{- if hasKey $.Values.settings $name }}{{ fail (printf "settings.%s is set by the chart; remove it" $name) }}{{ end -}}
 {{- end -}}
-{{- range $name := list "processes" "machine" -}}
-{{- if hasKey $.Values.settings $name }}{{ fail (printf "settings.%s does not work with the chart, which runs, certifies and removes one broker for each pod; remove it, and raise replicas for more brokers" $name) }}{{ end -}}
+{{- if hasKey .Values.settings "machine" -}}
+{{- fail "settings.machine would put all pods on one machine; remove it, and set nodeIsMachine=true" -}}
+{{- end -}}
+{{- if and (include "quire.hasProcesses" .) (.Values.kafkaExternal).advertise -}}
+{{- fail "kafkaExternal has one address for each pod, which reaches only the first broker of settings.processes; remove settings.processes, and raise replicas for more brokers" -}}
 {{- end -}}
 {{- if and (.Values.kafkaExternal).advertise (not (dig "kafka" "externalListen" "" .Values.settings)) -}}
 {{- fail "kafkaExternal.advertise needs the listener; set settings.kafka.externalListen=0.0.0.0:29092" -}}

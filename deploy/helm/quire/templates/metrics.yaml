@@ -11,6 +11,10 @@ spec:
     matchLabels: {{- merge (dict "app.kubernetes.io/component" "headless") (include "quire.selector" . | fromYaml) | toYaml | nindent 6 }}
   endpoints:
     - port: console
+      {{- if include "quire.hasProcesses" . }}
+      path: /machine/metrics
+      honorLabels: true
+      {{- end }}
       interval: {{ .Values.metrics.interval }}
       {{- if include "quire.isSecure" . }}
       scheme: https

@@ -12,6 +12,7 @@ metadata:
   labels: {{- include "quire.labels" . | nindent 4 }}
   annotations:
     quire/founders: {{ .Values.founders | quote }}
+    quire/node-is-machine: {{ include "quire.nodeIsMachine" . | default "false" | quote }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-headless
@@ -71,6 +72,10 @@ spec:
             - | {{- .Files.Get "files/start-broker.sh" | trim | nindent 14 }}
           env:
             - { name: QUIRE_NODE_ID, valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } } }
+            {{- if include "quire.nodeIsMachine" . }}
+            - { name: QUIRE_MACHINE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+            {{- end }}
+            - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             - { name: POD_HOST, value: "{{ $name }}-$(QUIRE_NODE_ID).{{ include "quire.domain" . }}" }
             - { name: QUIRE_ADVERTISE, value: "$(POD_HOST):9701" }
             - { name: QUIRE_PEER_ADVERTISE, value: "$(POD_HOST):9801" }
@@ -122,9 +127,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
-          # A pod is ready when its replicas have caught up. Rolling updates and the disruption budget wait for that.
+          # A pod is ready when the replicas of all its brokers have caught up. Rolling updates and the disruption budget wait for that.
           readinessProbe:
-            httpGet: { path: /completez, port: console, scheme: {{ $scheme }} }
+            httpGet: { path: {{ if include "quire.hasProcesses" . }}/machine{{ end }}/completez, port: console, scheme: {{ $scheme }} }
             periodSeconds: 2
             timeoutSeconds: 10
             failureThreshold: 3
