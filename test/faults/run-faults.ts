@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
 import { ALL_FAULTS, isSelected } from "./possible-faults.js";
-import { KILL_LOOPS, REPLACEMENT, type RunOptions, SICK_BROKER } from "./run-options.js";
+import { KILL_LOOPS, MACHINES, REPLACEMENT, type RunOptions, SICK_BROKER } from "./run-options.js";
 
 const PREFIX = "quire-faults-";
 const NAMESPACES = ["--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
@@ -91,16 +91,19 @@ async function runAll(): Promise<number> {
   const loops =
     killLoops && !starved && (minutes === undefined || only !== "") && KILL_LOOPS.some((name) => name.includes(only));
   const replaces = !starved && minutes === undefined && REPLACEMENT.includes(only);
+  const runsMachines = !starved && minutes === undefined && MACHINES.includes(only) && process.platform !== "win32";
   const sickens = only === "" ? !starved && minutes === undefined : only.startsWith(SICK_BROKER);
   const injects =
-    only === "" || (!sickens && ((!replaces && !loops) || ALL_FAULTS.some(({ name }) => isSelected(name, only))));
+    only === "" ||
+    (!sickens && ((!replaces && !loops && !runsMachines) || ALL_FAULTS.some(({ name }) => isSelected(name, only))));
   const obstacle = injects || replaces || sickens ? findObstacle() : undefined;
-  if (obstacle !== undefined) console.log(`skipped: all faults but the kill loops (${obstacle})`);
+  if (obstacle !== undefined) console.log(`skipped: all faults but the machines and the kill loops (${obstacle})`);
   const inNamespaces = ["unshare", ...NAMESPACES];
   let code = 0;
   if (injects && obstacle === undefined) code = await run("namespaced-run.js", inNamespaces);
   if (sickens && obstacle === undefined && code === 0) code = await run("sick-run.js", inNamespaces);
   if (replaces && obstacle === undefined && code === 0) code = await run("replacement-run.js", inNamespaces);
+  if (runsMachines && code === 0) code = await run("machines-run.js", []);
   if (!loops || code !== 0) return code;
   if (process.platform !== "win32") return await run("kill-loops/kill-loop-run.js", []);
   console.log("skipped: the kill loops (Windows cannot pause a process with a signal)");

@@ -17,6 +17,9 @@ export interface RunOptions {
 /** The name by which `only` selects the run of `replacement-run.ts`. */
 export const REPLACEMENT = "replacement of all brokers";
 
+/** The name by which `only` selects the run of `machines-run.ts`. */
+export const MACHINES = "machines of four processes";
+
 /** `only` selects the run of `sick-run.ts` if it begins with this. A colon and a selection of faults may follow. */
 export const SICK_BROKER = "sick broker";
 
