@@ -68,6 +68,8 @@ export class GroupRunner {
   #group: GroupInfo | undefined;
   #strategy: AssignmentStrategy;
   #target: TargetAssignment | undefined;
+  /** The last failed change that released partitions. It can commit until the group has another version. */
+  #unsettled: { readonly version: number; readonly released: readonly ReplicaSetId[] } | undefined;
   readonly #recompute: Debounce;
   #running = false;
   #closed = false;
@@ -323,6 +325,7 @@ export class GroupRunner {
       entering: this.#members.entering,
       target: this.#target,
       isMetadataFull,
+      releasing: this.#releasing(),
       mayHold: (memberId, id) => this.#members.session(memberId)?.mayHold(id) ?? true,
       topicOf: (id) => view.partitionOf(id)?.topic.name,
     });
@@ -334,6 +337,7 @@ export class GroupRunner {
     try {
       group = await this.#members.whileRemoving(left, () => this.#parts.admin.changeGroup(change, this.#group));
     } catch (thrown) {
+      if (change.released !== undefined) this.#unsettled = { version: change.version, released: change.released };
       return this.#refused(toQuireError(thrown), entered);
     }
     if (this.#closed) return;
@@ -395,11 +399,23 @@ export class GroupRunner {
 
   #admit(): void {
     if (this.#group?.coordinator === this.#parts.view.self)
-      this.#members.admit(this.#group, this.#strategy, this.#target);
+      this.#members.admit(this.#group, this.#strategy, this.#offeredTarget());
   }
 
   #sendAssignments(): void {
-    if (this.#group?.coordinator === this.#parts.view.self) this.#members.sendAssignments(this.#group, this.#target);
+    if (this.#group?.coordinator === this.#parts.view.self)
+      this.#members.sendAssignments(this.#group, this.#offeredTarget());
+  }
+
+  /** Returns the partitions of a failed change that may still commit. Their former owners must not get them back. */
+  #releasing(): ReadonlySet<ReplicaSetId> {
+    return new Set(this.#unsettled?.version === this.#group?.version ? this.#unsettled?.released : []);
+  }
+
+  #offeredTarget(): TargetAssignment | undefined {
+    const releasing = this.#releasing();
+    if (releasing.size === 0 || this.#target === undefined) return this.#target;
+    return new Map([...this.#target].filter(([id]) => !releasing.has(id)));
   }
 }
 

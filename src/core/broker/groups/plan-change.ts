@@ -19,6 +19,8 @@ export interface PlanInput {
   readonly target: TargetAssignment | undefined;
   /** If true, partitions without an owner are not assigned, because they need more room in the metadata. */
   readonly isMetadataFull?: boolean;
+  /** The partitions that are released even if the target keeps them with their owner. */
+  readonly releasing?: ReadonlySet<ReplicaSetId>;
   /** Whether a member may be reading a partition that it owns. */
   readonly mayHold: (memberId: string, id: ReplicaSetId) => boolean;
   readonly topicOf: (id: ReplicaSetId) => string | undefined;
@@ -99,10 +101,11 @@ function replacedBy(entered: readonly GroupMemberInfo[], group: GroupInfo | unde
  * Returns the partitions that can be released: the target assignment takes them from their owner, which no longer reads
  * them.
  */
-function releasedOf({ group, target, mayHold }: PlanInput, gone: ReadonlySet<string>): ReplicaSetId[] {
+function releasedOf({ group, target, releasing, mayHold }: PlanInput, gone: ReadonlySet<string>): ReplicaSetId[] {
   const released: ReplicaSetId[] = [];
   for (const [id, { memberId }] of group?.owners ?? []) {
-    if (target?.get(id) !== memberId && !gone.has(memberId) && !mayHold(memberId, id)) released.push(id);
+    if ((target?.get(id) !== memberId || releasing?.has(id)) && !gone.has(memberId) && !mayHold(memberId, id))
+      released.push(id);
   }
   return released;
 }

@@ -220,3 +220,23 @@ test("new partitions that do not fit into the metadata prevent neither a takeove
   await live(made, [a], 3_000);
   assert.equal(a.held.size, 8);
 });
+
+test("a partition does not return to its owner while a failed change that releases it can still commit", async () => {
+  const made = cluster(2);
+  const a = join(made, "a");
+  await live(made, [a], 500);
+  let hasFailed = false;
+  made.refusalOf = ({ released }) => {
+    hasFailed ||= released !== undefined;
+    return hasFailed ? new QuireError("WRITE_OUTCOME_UNKNOWN", "the controller has lost its quorum") : undefined;
+  };
+  const b = join(made, "b");
+  await live(made, [a, b], 1_000);
+  assert.ok(hasFailed);
+  b.leave();
+  await live(made, [a], 3_000);
+  assert.equal(a.held.size, 1);
+  made.refusalOf = () => undefined;
+  await live(made, [a], 10_000);
+  assert.equal(a.held.size, 2);
+});
