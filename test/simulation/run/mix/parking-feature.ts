@@ -72,7 +72,7 @@ function watch(stage: Stage): void {
       if (replicas === undefined || process?.isAlive !== true) continue;
       if (replicas.parked.size > 0) stage.count(PARKED);
       if (!stage.areFaultsOver) continue;
-      for (const replica of replicas.all()) replica.noteUse();
+      replicas.park = () => undefined;
       process.clock.soon(() => {
         for (const { replicaSetId } of replicas.parked.all()) replicas.parked.onNeeded(replicaSetId);
       });
