@@ -40,7 +40,7 @@ export function createVerification(
       return true;
     },
     store: disk.folder.store,
-    copies: new EntryCopies(routing, replicas),
+    copies: new EntryCopies(routing, replicas, unpark),
     hasRoom: () => disk.space.room === "enough",
     periodMs: config.verify.periodMs,
     bytesPerSecond: config.verify.bytesPerSecond,

@@ -114,7 +114,6 @@ export class LocalDataPlane implements DataPlane {
   readonly #inflight: InflightBytes;
   readonly #produce: ProduceOptions;
   readonly #appendTimes: AppendTimes;
-  readonly #idQuestions: IdQuestions;
   readonly #parkedBatches: ParkedBatches;
   readonly #fetch: FetchOptions;
   readonly #readCopy: ReadCopyOptions;
@@ -235,8 +234,8 @@ export class LocalDataPlane implements DataPlane {
       fetch: (request) =>
         fetch({ ...uncounted, traffic: new TrafficCounters() }, request, new AbortController().signal),
     });
-    this.#idQuestions = new IdQuestions(this.#produce, this.#appendTimes);
-    this.#parkedBatches = new ParkedBatches({ view, clock, inflight: this.#inflight });
+    const idQuestions = new IdQuestions(this.#produce, this.#appendTimes);
+    this.#parkedBatches = new ParkedBatches({ view, clock, inflight: this.#inflight }, idQuestions);
     this.services = {
       ...options,
       ...shared,
@@ -264,8 +263,7 @@ export class LocalDataPlane implements DataPlane {
   }
 
   produce(request: ProduceRequest, done: (outcome: ProduceResult | Error) => void): Term | undefined {
-    if (!this.#parkedBatches.mayHold) return this.#idQuestions.produce(request, done);
-    return this.#parkedBatches.produce(request, done, () => this.#idQuestions.produce(request, done));
+    return this.#parkedBatches.produce(request, done);
   }
 
   /** Whether a reader waits for the records of a partition. */

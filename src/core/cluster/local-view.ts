@@ -436,7 +436,8 @@ export class LocalView implements ClusterView, GroupsView {
     pending.all ||= all;
     pending.concernsCluster ||= all || brokers;
     if (all) this.#sortedTopics.reset();
-    // A broker may have been drained.
+    // A broker may have been drained or removed. One that has joined may be missing from old metadata.
+    if (brokers) this.parked.keepOnly((nodeId) => this.broker(nodeId) !== undefined || this.isAlive(nodeId));
     if (brokers) for (const { nodeId } of this.#metadata().brokers.all.values()) this.#standInsChanged(nodeId);
     this.#sortedBrokers = undefined;
     for (const name of topics) {

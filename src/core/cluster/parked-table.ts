@@ -36,6 +36,11 @@ export class ParkedTable {
     return changed;
   }
 
+  /** Forgets the brokers that have left the cluster. */
+  keepOnly(isMember: (nodeId: NodeId) => boolean): void {
+    for (const nodeId of this.#terms.keys()) if (!isMember(nodeId)) this.#terms.delete(nodeId);
+  }
+
   /** Chooses the first connected broker with a parked replica, as for a leader: a sick or drained one comes last. */
   standIn(view: View, id: ReplicaSetId): PartitionLeader | undefined {
     const found = view.partitionOf(id);

@@ -210,6 +210,8 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     this.parked.add(row);
     const save = async (): Promise<void> => {
       await closed;
+      // The journal may then have the only copy of its last entries.
+      if (replica.log.failureAtClose !== undefined) throw replica.log.failureAtClose;
       await this.#options.logs.unload?.(row);
       await this.#known.save(row);
     };

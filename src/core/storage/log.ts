@@ -148,6 +148,8 @@ export interface Log {
 
   /** Syncs all entries and closes the log. After `onFailed`, only closes the log. Idempotent. */
   close(): Promise<void>;
+  /** After `close`, the error of a failed write or sync, also of its own. It does not throw that error. */
+  readonly failureAtClose?: Error | undefined;
 }
 
 /**

@@ -198,6 +198,9 @@ export class Parker {
     if (topic === undefined || target === undefined || !leader.serving || !this.#isIdle(leader)) return 0;
     if (!(machine instanceof PartitionState && machine.mayPark) || configuration.learners.length > 0) return 0;
     if (planConfiguration(configuration, target, () => false).kind !== "done") return 0;
+    // Producers that have cached this leader must find their stand-in there.
+    const standIn = target.voters.find(({ nodeId }) => view.broker(nodeId)?.state === undefined) ?? target.voters[0];
+    if (standIn?.replicaId !== replicaId) return 0;
     const followers = configuration.voters.filter((voter) => voter.replicaId !== replicaId);
     if (!followers.every((each) => isFit(view, each.nodeId) && leader.matchOf(each.replicaId) === log.lastIndex))
       return 0;

@@ -7,7 +7,7 @@ import type { NodeId, ReplicaSetId } from "../../base/ids.js";
 import { KIB, MIB } from "../../base/limits.js";
 import type { Frame } from "../../base/records/frame.js";
 import { decodeFrames, frameBytes, writeFrame } from "../../base/records/frame-codec.js";
-import type { Replica } from "../../core/replica/replica-ports.js";
+import type { ParkedRows, Replica } from "../../core/replica/replica-ports.js";
 import type { Log } from "../../core/storage/log.js";
 import type { NoCopy, VerifierHost, WantedEntries } from "../../core/storage/log-verifier.js";
 import { onCluster } from "../routing/needs.js";
@@ -30,6 +30,7 @@ export interface VerifiedReplica
 export interface VerifiedReplicas {
   get(id: ReplicaSetId): VerifiedReplica | undefined;
   all(): Iterable<VerifiedReplica>;
+  readonly parked?: Pick<ParkedRows, "get" | "all">;
   /** Whether the disk has a replica of this set that is neither open nor being removed. */
   isClosed(id: ReplicaSetId): Promise<boolean>;
 }
@@ -48,14 +49,21 @@ export class EntryCopies {
   readonly #routing: Pick<Routing, "clock" | "view">;
   readonly #ask: AskBroker<CopyRequest, CopyAnswer>;
 
-  constructor(routing: Pick<Routing, "peers" | "clock" | "view">, replicas: VerifiedReplicas) {
+  constructor(
+    routing: Pick<Routing, "peers" | "clock" | "view">,
+    replicas: VerifiedReplicas,
+    unpark?: (id: ReplicaSetId) => Promise<void>,
+  ) {
     this.#routing = routing;
     this.#ask = routing.peers.defineForBrokers<CopyRequest, CopyAnswer>({
       kind: "copy-entries",
       feature: features.verification,
       writes: false,
       needs: () => [onCluster("alter")],
-      answer: (request) => answer(replicas.get(request.replicaSetId), request),
+      async answer(request) {
+        await unpark?.(request.replicaSetId);
+        return await answer(replicas.get(request.replicaSetId), request);
+      },
     });
   }
 
@@ -105,6 +113,7 @@ export class EntryCopies {
 async function answer(replica: VerifiedReplica | undefined, request: CopyRequest): Promise<CopyAnswer> {
   const { from, term, through, skipBytes } = request;
   if (replica === undefined) return { droppedThrough: 0 };
+  replica.noteUse?.();
   const { log } = replica;
   const hasEntry = from > log.logStart.index && log.termAt(from) === term;
   const frames = (hasEntry && (await log.readForRepair?.(from, through, COPY_BYTES_MAX))) || [];

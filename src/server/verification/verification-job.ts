@@ -80,7 +80,7 @@ export class VerificationJob {
 
   /** The known damage, without that of replicas which have left this broker. */
   get damaged(): readonly DamagedPart[] {
-    return this.#state.damaged.filter(({ log }) => log === undefined || this.#options.replicas.get(log) !== undefined);
+    return this.#state.damaged.filter(({ log }) => log === undefined || this.#lastIndexOf(log) !== undefined);
   }
 
   /** Must be called when the broker's replicas are open. */
@@ -134,6 +134,7 @@ export class VerificationJob {
     await lane.each([...replicas.all()], ({ log }) => {
       expectedBytes += log.bytes;
     });
+    for (const { parking } of replicas.parked?.all() ?? []) expectedBytes += parking.logBytes;
     state.running = {
       number: (state.last?.number ?? 0) + 1,
       beganMs: Math.floor(clock.wallMs()),
@@ -155,7 +156,7 @@ export class VerificationJob {
     const state = this.#state;
     const { log } = state.next;
     this.#remaining ??= (await this.#storedLogs()).filter((id) => log === undefined || id > log).sort((a, b) => b - a);
-    this.#through ??= log === undefined ? 0 : (replicas.get(log)?.log.lastIndex ?? 0);
+    this.#through ??= log === undefined ? 0 : (this.#lastIndexOf(log) ?? 0);
     const next = await this.#verify(state.next, (bytes) => this.#count("readBytes", bytes));
     if (next === "skipped") this.#count("skippedReplicas", 1);
     if (log !== undefined && next !== "skipped" && next <= this.#through) state.next = { log, from: next };
@@ -166,6 +167,12 @@ export class VerificationJob {
       state.next = { log: following, from: 0 };
     }
     if (clock.monotonicMs() - this.#savedMs >= SAVE_MS) await this.#save();
+  }
+
+  /** Returns undefined unless the replica is open or parked. */
+  #lastIndexOf(id: ReplicaSetId): number | undefined {
+    const { replicas } = this.#options;
+    return replicas.get(id)?.log.lastIndex ?? replicas.parked?.get(id)?.parking.lastIndex;
   }
 
   /** Includes the logs that could not be opened, so that the cycle reports them as skipped. */

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
 import type { CreateTopicOptions, Topic } from "../../../src/client/index.js";
+import { storedEntriesOf } from "../checkers/stored-files.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { GROUP, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 
@@ -235,4 +236,50 @@ test("a partition without a quorum of brokers has no stand-in", () =>
     const { view } = survivor?.routing ?? assert.fail();
     const { replicaSetId } = view.partition({ topic: client.topic.name, partition: 0 }) ?? assert.fail();
     assert.equal(view.standIn?.(replicaSetId), undefined);
+  }));
+
+test("a write that fails while the only replica is parked loses no record", () =>
+  Scenario.run(
+    async (scenario, client) => {
+      for (const value of [0, 1, 2]) await client.topic.send(value);
+      const broker = scenario.leader ?? assert.fail();
+      let hasFailed = false;
+      broker.disk.failNext({
+        operation: "write",
+        code: "EIO",
+        where: (path) => (hasFailed ||= /logs\/1-\d+\/.*\.log/.test(path)),
+      });
+      await scenario.until(() => hasFailed, 5 * SECOND_MS);
+      await scenario.sleep(30 * SECOND_MS);
+      await restartAll(scenario);
+      assert.deepEqual(await valuesOf(client.topic), [0, 1, 2]);
+    },
+    { replicas: 1 },
+    { flags: FLAGS, journalBytesMax: 65_536, smallLogBytesMax: 0 },
+  ));
+
+test("a drained broker keeps the parked partition of which it has the only replica", () =>
+  parking(
+    async (scenario, client) => {
+      await scenario.until(() => scenario.brokers.some((broker) => rowOf(broker, client)));
+      const { nodeId } = await standInOf(scenario, client);
+      await client.quire.admin.drainBroker(nodeId);
+      assert.equal((await client.quire.admin.broker(nodeId)).keptLeaders, 1);
+    },
+    { replicas: 1 },
+  ));
+
+test("a verification repairs a parked log from parked members", () =>
+  parking(async (scenario, client) => {
+    const { quire, topic } = client;
+    for (let count = 0; count < 12; count++) await quire.topic(topic.name).send("x".repeat(20_480));
+    const broker = scenario.brokers[2] ?? assert.fail();
+    const id = broker.routing?.view.partition({ topic: topic.name, partition: 0 })?.replicaSetId ?? assert.fail();
+    const replica = broker.replicas?.get(id) ?? assert.fail();
+    await untilParked(scenario, client);
+    await scenario.sleep(SECOND_MS);
+    const { path, position, header } = storedEntriesOf(broker.disk, replica)[3] ?? assert.fail();
+    broker.disk.media.rotAt(path, position + header.bytes - 1);
+    const [result] = await quire.admin.waitForVerification(await quire.admin.startVerification({ brokers: [3] }));
+    assert.equal(result?.verification?.last?.repairedFiles, 1);
   }));

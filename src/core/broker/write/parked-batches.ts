@@ -1,13 +1,14 @@
+import { QuireError, toQuireError } from "../../../base/errors.js";
 import type { ReplicaSetId, Term } from "../../../base/ids.js";
 import { standsIn } from "../../cluster/shown-leader.js";
 import { untilUnparked } from "../../cluster/until-unparked.js";
 import type { ClusterView } from "../../cluster/view.js";
-import type { ProduceRequest, ProduceResult } from "../data-plane-port.js";
+import type { PreparedRequest, ProduceRequest, ProduceResult } from "../data-plane-port.js";
 import type { ProduceOptions } from "./produce-options.js";
 
 type Done = (outcome: ProduceResult | Error) => void;
+type Next = { produce(request: PreparedRequest, done: Done): Term | undefined };
 type ParkedBatchesOptions = Pick<ProduceOptions, "inflight" | "clock"> & { readonly view: ClusterView };
-type Write = () => Term | undefined;
 
 /**
  * Holds the batches for a parked partition until it has a leader, in their order. A refusal would lose the records of
@@ -15,43 +16,48 @@ type Write = () => Term | undefined;
  */
 export class ParkedBatches {
   readonly #options: ParkedBatchesOptions;
-  readonly #waiting = new Map<ReplicaSetId, (() => void)[]>();
+  readonly #next: Next;
+  readonly #waiting = new Map<ReplicaSetId, { readonly request: ProduceRequest; readonly done: Done }[]>();
 
-  constructor(options: ParkedBatchesOptions) {
+  constructor(options: ParkedBatchesOptions, next: Next) {
     this.#options = options;
+    this.#next = next;
   }
 
-  get mayHold(): boolean {
+  get #mayHold(): boolean {
     return this.#options.view.hasParked === true || this.#waiting.size > 0;
   }
 
-  /** Calls `write` now or after the election. @throws QuireError THROTTLED */
-  produce(request: ProduceRequest, done: Done, write: Write): Term | undefined {
+  /** Has the contract of `DataPlane.produce`. */
+  produce(request: ProduceRequest, done: Done): Term | undefined {
     const { view, inflight } = this.#options;
-    const id = view.partition(request)?.replicaSetId;
-    if (id === undefined || !(this.#waiting.has(id) || standsIn(view, id))) return write();
-    const bytes = request.batch.body.length;
-    inflight.take(bytes);
-    this.#waitlistOf(request.topic, id).push(() => {
-      inflight.give(bytes);
-      try {
-        write();
-      } catch (thrown) {
-        done(thrown as Error);
-      }
-    });
+    const id = this.#mayHold ? view.partition(request)?.replicaSetId : undefined;
+    if (id === undefined || !(this.#waiting.has(id) || standsIn(view, id))) return this.#next.produce(request, done);
+    inflight.take(request.batch.body.length);
+    const known = this.#waiting.get(id);
+    if (known !== undefined) return void known.push({ request, done });
+    this.#waiting.set(id, [{ request, done }]);
+    void Promise.resolve(untilUnparked(this.#options, request.topic, [id])).then(() => this.#release(id));
     return undefined;
   }
 
-  #waitlistOf(topic: string, id: ReplicaSetId): (() => void)[] {
-    const known = this.#waiting.get(id);
-    if (known !== undefined) return known;
-    const waitlist: (() => void)[] = [];
-    this.#waiting.set(id, waitlist);
-    void Promise.resolve(untilUnparked(this.#options, topic, [id])).then(() => {
-      this.#waiting.delete(id);
-      for (const write of waitlist) write();
-    });
-    return waitlist;
+  /** After a refusal that its producer retries, the later batches are refused too, because they would overtake it. */
+  #release(id: ReplicaSetId): void {
+    const waitlist = this.#waiting.get(id) ?? [];
+    this.#waiting.delete(id);
+    let refusal: QuireError | undefined;
+    for (const { request, done } of waitlist) {
+      const answer: Done = (outcome) => {
+        if (outcome instanceof QuireError && outcome.retry !== "never") refusal ??= outcome;
+        done(outcome);
+      };
+      this.#options.inflight.give(request.batch.body.length);
+      try {
+        if (refusal === undefined) this.#next.produce({ ...request, hasWaited: true }, answer);
+        else done(refusal);
+      } catch (thrown) {
+        answer(toQuireError(thrown));
+      }
+    }
   }
 }

@@ -75,6 +75,7 @@ export interface SegmentedLogOptions {
 
 /** The log of one replica in segment files. Opened with `openSegmentedLog`. */
 export class SegmentedLog implements Log {
+  failureAtClose: Error | undefined;
   readonly #options: SegmentedLogOptions;
   readonly #state: LogState;
   readonly #window: TailWindow;
@@ -370,6 +371,7 @@ export class SegmentedLog implements Log {
       await this.#checkpoint.write().catch((error: Error) => this.#writer.fail(error));
     }
     await this.#failureMark;
+    this.failureAtClose = this.#writer.failure;
     await this.#writer.close();
     this.#reads.repeat();
     this.#reader.close();

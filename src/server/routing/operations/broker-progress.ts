@@ -3,6 +3,7 @@ import type { NodeId } from "../../../base/ids.js";
 import { type Sliced, scan } from "../../../base/scheduler/sliced.js";
 import { scanPartitions } from "../../../core/cluster/all-topics.js";
 import type { MoveProgress } from "../../../core/cluster/move-info.js";
+import { shownLeader } from "../../../core/cluster/shown-leader.js";
 import { takesFromDrained } from "../../../core/cluster/takers.js";
 import type { ClusterView, PartitionInfo, TopicPartition } from "../../../core/cluster/view.js";
 import { type MoveTotals, totalsOf } from "./moves.js";
@@ -37,7 +38,7 @@ export function* brokerProgress(
   const movesOff: MoveProgress[] = [];
   yield* scanPartitions(view, (info, { name: topic }) => {
     if (hasReplica(info, nodeId)) replicas += 1;
-    if (view.leader(info.replicaSetId)?.nodeId !== nodeId) return;
+    if (shownLeader(view, info.replicaSetId)?.nodeId !== nodeId) return;
     leaders += 1;
     if (!info.replicas.some((replica) => canLead(replica.nodeId))) kept.push({ topic, partition: info.partition });
   });
