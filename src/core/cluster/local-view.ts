@@ -7,6 +7,7 @@ import type { Clock } from "../../base/ports.js";
 import type { Lane } from "../../base/scheduler/scheduler.js";
 import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
 import type { Replica } from "../replica/replica-ports.js";
+import { DiskHealths } from "./disk-healths.js";
 import type { GroupInfo, GroupsView } from "./group-info.js";
 import { isAvoided } from "./is-avoided.js";
 import { LeaderTable } from "./leader-table.js";
@@ -68,7 +69,7 @@ export class LocalView implements ClusterView, GroupsView {
   readonly #ownLevel: number;
   readonly #leaders = new LeaderTable();
   readonly #links = new Map<NodeId, Link>();
-  readonly #disks = new Map<NodeId, { readonly health: DiskHealth; readonly confirmedMs: number }>();
+  readonly #disks = new DiskHealths();
   readonly #linkHealths = new Map<NodeId, LinkHealth>();
   /** When the last link to each broker went down, on the monotonic clock, and whether it went down by silence. */
   readonly #unlinked = new Map<NodeId, { readonly sinceMs: number; readonly isSilent: boolean }>();
@@ -194,16 +195,11 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   diskHealthOf(nodeId: NodeId): DiskHealth {
-    const disk = this.#disks.get(nodeId);
-    return disk !== undefined && this.isAlive(nodeId) ? disk.health : "healthy";
+    return this.isAlive(nodeId) ? this.#disks.healthOf(nodeId) : "healthy";
   }
 
-  /**
-   * Returns the time since a broker confirmed that its disk writes; Infinity if it has not. A broker confirms by
-   * repeating its health after a good probe, even while it still counts as sick.
-   */
   diskConfirmedAgoMs(nodeId: NodeId): number {
-    return this.#clock.monotonicMs() - (this.#disks.get(nodeId)?.confirmedMs ?? Number.NEGATIVE_INFINITY);
+    return this.#clock.monotonicMs() - this.#disks.confirmedMs(nodeId);
   }
 
   linkHealthOf(nodeId: NodeId): LinkHealth {
@@ -400,12 +396,7 @@ export class LocalView implements ClusterView, GroupsView {
 
   /** Sets the health of the disk of this broker or of another one. */
   onDiskHealth(nodeId: NodeId, health: DiskHealth): void {
-    const isChanged = health !== (this.#disks.get(nodeId)?.health ?? "healthy");
-    const isConfirmed = !isChanged || health === "healthy";
-    this.#disks.set(nodeId, {
-      health,
-      confirmedMs: isConfirmed ? this.#clock.monotonicMs() : Number.NEGATIVE_INFINITY,
-    });
+    const isChanged = this.#disks.set(nodeId, health, this.#clock.monotonicMs());
     // A sick broker waits for the others to confirm their health.
     if (!isChanged && this.diskHealthOf(this.self) === "healthy") return;
     if (isChanged) this.#standInsChanged(nodeId);

@@ -1,3 +1,4 @@
+import { QuireError } from "../../base/errors.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import type { ReplicaRecord, ReplicaStore, StoredReplica } from "../storage/replica-store.js";
 
@@ -57,4 +58,18 @@ export class KnownReplicas {
       throw error;
     }
   }
+}
+
+/**
+ * Refuses to start a replica with a lower id than the one on disk. Replica ids are never used again and only increase,
+ * so a lower id comes from old metadata. Starting that replica would delete newer data.
+ */
+export function refuseOlder({ replicaSetId, replicaId }: ReplicaRecord, known: ReplicaRecord | undefined): void {
+  if (known === undefined || known.replicaId <= replicaId) return;
+  throw new QuireError(
+    "CONFLICT",
+    `replica ${known.replicaId} of set ${replicaSetId} is on this disk; ` +
+      `replica ${replicaId} is older and is not created again`,
+    { details: { replicaSetId, replicaId, known: known.replicaId } },
+  );
 }

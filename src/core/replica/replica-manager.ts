@@ -7,7 +7,7 @@ import type { LogSettings } from "../storage/log.js";
 import type { Parking, ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
 import type { FillPace } from "./fill-pace.js";
 import type { FrameOptions } from "./frames.js";
-import { KnownReplicas } from "./known-replicas.js";
+import { KnownReplicas, refuseOlder } from "./known-replicas.js";
 import type { LeadershipClaim } from "./leadership-claims.js";
 import { LinkEvents } from "./link-events.js";
 import { MessageDelivery, type MessageDeliveryOptions } from "./message-delivery.js";
@@ -25,6 +25,7 @@ import type {
   StateMachine,
   WatchedReplicas,
 } from "./replica-ports.js";
+import { ReplicaTasks } from "./replica-tasks.js";
 import { ReplicaTicker } from "./replica-ticker.js";
 import { ReplicationBudget } from "./replication-budget.js";
 import { ReplicationDelays } from "./replication-delays.js";
@@ -73,11 +74,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   readonly #options: ReplicaManagerOptions;
   readonly #core: CoreOptions;
   readonly #replicas = new Map<ReplicaSetId, LocalReplica>();
-  /**
-   * The last task of each replica set. The tasks of one set run one after the other, because its log must not be opened
-   * while it is being removed.
-   */
-  readonly #tasks = new Map<ReplicaSetId, Promise<unknown>>();
+  readonly #tasks = new ReplicaTasks();
   /**
    * The newest log settings of each replica set. They may change while its log is being opened, and a damaged log is
    * opened again later.
@@ -215,7 +212,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
       await this.#options.logs.unload?.(row);
       await this.#known.save(row);
     };
-    return this.#track(replicaSetId, save());
+    return this.#tasks.track(replicaSetId, save());
   }
 
   /** Campaigns without waiting for a leader, which a replica that was parked cannot have. */
@@ -296,7 +293,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     this.#links.stop();
     this.#delivery.inbox.clear();
     this.#budget.fill?.stop();
-    await Promise.allSettled(this.#tasks.values());
+    await this.#tasks.settled();
     const replicas = [...this.#replicas.values(), ...this.#halted.values()];
     const errors: unknown[] = [];
     const workers = Array.from({ length: STOPS_MAX }, async () => {
@@ -309,25 +306,14 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   }
 
   #enqueue<T>(id: ReplicaSetId, task: () => Promise<T>): Promise<T> {
-    const before = this.#tasks.get(id) ?? Promise.resolve();
-    const running = before
-      .catch(() => undefined)
-      .then(() => {
+    return this.#tasks.add(id, async () => {
+      try {
         if (this.#isStopped) throw new QuireError("SHUTTING_DOWN", "this broker is stopping");
-        return task();
-      });
-    return this.#track(
-      id,
-      running.finally(() => void this.#delivery.early.take(id)),
-    );
-  }
-
-  #track<T>(id: ReplicaSetId, task: Promise<T>): Promise<T> {
-    const done = task.finally(() => {
-      if (this.#tasks.get(id) === done) this.#tasks.delete(id);
+        return await task();
+      } finally {
+        this.#delivery.early.take(id);
+      }
     });
-    this.#tasks.set(id, done);
-    return done;
   }
 
   async #remove(id: ReplicaSetId, keep?: () => Promise<void>): Promise<void> {
@@ -490,18 +476,4 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     this.#ticker.setTicking(replica, isNeeded);
     if (isNeeded) this.#links.reportReturns(replica);
   }
-}
-
-/**
- * Refuses to start a replica with a lower id than the one on disk. Replica ids are never used again and only increase,
- * so a lower id comes from old metadata. Starting that replica would delete newer data.
- */
-function refuseOlder({ replicaSetId, replicaId }: ReplicaSpec, known: ReplicaRecord | undefined): void {
-  if (known === undefined || known.replicaId <= replicaId) return;
-  throw new QuireError(
-    "CONFLICT",
-    `replica ${known.replicaId} of set ${replicaSetId} is on this disk; ` +
-      `replica ${replicaId} is older and is not created again`,
-    { details: { replicaSetId, replicaId, known: known.replicaId } },
-  );
 }

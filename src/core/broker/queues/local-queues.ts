@@ -11,7 +11,6 @@ import type { Lane } from "../../../base/scheduler/scheduler.js";
 import type { Sliced } from "../../../base/scheduler/sliced.js";
 import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
 import { ownsTopic, type QueueGroupInfo, type QueuesView } from "../../cluster/queue-info.js";
-import { standsIn } from "../../cluster/shown-leader.js";
 import type { TopicPartition, ViewChange } from "../../cluster/view.js";
 import type { Leadership, ParkedRows, Replica } from "../../replica/replica-ports.js";
 import type { SegmentInfo } from "../../storage/log.js";
@@ -30,6 +29,7 @@ import { carryForCompaction, carryForward } from "./leader/carry-forward.js";
 import type { JobIntake } from "./leader/job-intake.js";
 import { QueuePartition, type QueuePartitionOwner } from "./leader/queue-partition.js";
 import { LocalQueue } from "./local-queue.js";
+import { ParkedQueues } from "./parked-queues.js";
 import { policyMissing, type QueuePolicies, type QueuePolicy, unservedPolicyOf } from "./queue-policy.js";
 import { type QueueOptions, type QueueServices, queueTime } from "./queue-services.js";
 import { queuesModule } from "./queues-module.js";
@@ -69,8 +69,7 @@ export class LocalQueues implements QueuePartitionOwner {
   readonly #unreconciled = new Set<ReplicaSetId>();
   /** The served partitions whose schedules wait for newer metadata. A change of any topic may bring its version. */
   readonly #aheadOfMetadata = new Set<ReplicaSetId>();
-  /** The partitions in `LocalQueue.parked`. */
-  readonly #standIns = new Set<ReplicaSetId>();
+  readonly #parked: ParkedQueues;
   /** Set while all topics are visited. Has the topics that need no further visit. */
   #visited: Set<string> | undefined;
   readonly #dueDeliveries: (() => void)[] = [];
@@ -83,6 +82,7 @@ export class LocalQueues implements QueuePartitionOwner {
 
   constructor(options: LocalQueuesOptions) {
     this.#options = options;
+    this.#parked = new ParkedQueues(options, this, this.#queues);
     this.pollers = new Pollers(options.clock);
     this.#background = options.scheduler.background("queues");
     this.#services = {
@@ -133,7 +133,7 @@ export class LocalQueues implements QueuePartitionOwner {
     const info = queues.group(id);
     if (info !== undefined) {
       this.#reconcileFirst(info.topic);
-      return this.#seekParked(this.groupOf(info));
+      return this.#parked.seek(this.groupOf(info));
     }
     if (queues.isDeleted(id)) throw deleted(`with the id ${id}`);
     const remedy = "use an id from ConfigureQueue or a token from Take, and try again";
@@ -337,31 +337,8 @@ export class LocalQueues implements QueuePartitionOwner {
     }
     for (const id of ids) {
       this.#reconcileSoon(id);
-      this.#followParking(id);
+      this.#parked.follow(id);
     }
-  }
-
-  /** Keeps `LocalQueue.parked` up to date for one partition. */
-  #followParking(id: ReplicaSetId): void {
-    const { view, parked } = this.#options;
-    const row = standsIn(view, id) ? parked?.get(id) : undefined;
-    if (row?.parking.summary === undefined && !this.#standIns.delete(id)) return;
-    const found = view.partitionOf(id);
-    if (found === undefined) return;
-    if (row !== undefined) this.#standIns.add(id);
-    for (const info of this.view.groupsOf(found.topic.name)) {
-      if (row === undefined) this.#queues.get(info.id)?.parked.delete(found.partition.partition);
-      else if (this.policyOf(info) !== undefined) {
-        const queue = this.groupOf(info);
-        queue.parked.set(found.partition.partition, row);
-        if (queue.isInUse) view.seekLeader(id);
-      }
-    }
-  }
-
-  #seekParked(queue: LocalQueue): LocalQueue {
-    if (queue.parked.size > 0) for (const row of queue.parked.values()) this.#options.view.seekLeader(row.replicaSetId);
-    return queue;
   }
 
   /** For a start or a snapshot, which have no list of changes. A later call ends the earlier one. */
@@ -378,7 +355,7 @@ export class LocalQueues implements QueuePartitionOwner {
         if (!isWanted()) return;
         this.#unreconciled.add(replicaSetId);
         this.#reconcile(replicaSetId);
-        this.#followParking(replicaSetId);
+        this.#parked.follow(replicaSetId);
         yield;
       }
       visited.add(name);
