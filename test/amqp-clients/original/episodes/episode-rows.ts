@@ -8,6 +8,13 @@ const IDENTITY = /^start\.serverProperties\.(cluster_name|copyright|information|
 
 export const EPISODE_ROWS: readonly Difference<Episode>[] = [
   {
+    area: "Streams",
+    inQuire: "A consumer with both `no-ack` and an invalid offset is refused for the first.",
+    reason: "Each of the errors is true.",
+    covers: ({ field, original, quire }) => field === "closed.replyCode" && original === 406 && quire === 540,
+    diverges: true,
+  },
+  {
     area: "Handshake",
     inQuire:
       "The server's properties name Quire; see `amqp.product` and `amqp.version`. " +

@@ -251,6 +251,25 @@ export const MANAGEMENT_ROWS: readonly Row[] = [
       field.startsWith("json.properties.headers") && !Number.isSafeInteger(original) && Number(quire) === original,
   },
   {
+    area: "API: odd input",
+    inQuire:
+      "A description that is no text, and a get of no message from another connection's exclusive queue, give 400. A " +
+      "routing key of `null` is empty, and not the text `null`.",
+    reason: "RabbitMQ does not check these.",
+    diverges: true,
+    covers: (found) =>
+      (hasStatuses(found, SUCCESS, /400/) && /description is .* must be a text/.test(reasonOf(found.answers.quire))) ||
+      (hasStatuses(found, /200/, /400/) && fieldAt(found.step, "body", "count") === 0) ||
+      (found.field === "headers.location" && fieldAt(found.step, "body", "routing_key") === null),
+  },
+  {
+    area: "Streams",
+    inQuire: "A message without a delivery mode arrives without one. RabbitMQ adds the mode 1.",
+    reason: "Properties arrive as they were sent.",
+    covers: ({ step, field, original, quire }) =>
+      step.kind === "operation" && field === "pushed.properties.deliveryMode" && original === 1 && quire === undefined,
+  },
+  {
     area: "API: limits",
     inQuire: "Deleting a limit of an unknown name gives 400 instead of 204.",
     reason: "The name is probably misspelled, and the limit would stay.",

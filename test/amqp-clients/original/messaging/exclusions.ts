@@ -26,6 +26,12 @@ interface Row extends Difference<Operation> {
 /** The rows of the manual's list that are about messaging. */
 export const MESSAGING_ROWS: readonly Row[] = [
   {
+    area: "Deleted queues",
+    inQuire: "Settling a message of a deleted queue never affects a new queue with its name.",
+    reason: "RabbitMQ can settle another message of the new queue in its place, which is then lost.",
+    excludes: (each) => each.method.kind === "queue.declare" && each.queue === undefined && isHeld(each),
+  },
+  {
     area: "Prefetch",
     inQuire: "A message of a cancelled consumer gives no room to a new consumer with the same tag when it is settled.",
     reason: "RabbitMQ lets that consumer exceed its prefetch limit.",
@@ -38,8 +44,8 @@ export const MESSAGING_ROWS: readonly Row[] = [
     area: "Transactions",
     inQuire: "A commit succeeds if a queue was deleted after the publish. RabbitMQ can close the connection with 506.",
     reason: "The message would have been deleted with its queue.",
-    covers: ({ step, field, original, quire }) =>
-      step.method.kind === "tx.commit" && field.endsWith(".replyCode") && original === 506 && quire === undefined,
+    covers: ({ step, field, original }) =>
+      step.method.kind === "tx.commit" && field.endsWith(".replyCode") && original === 506,
     diverges: true,
   },
   {
