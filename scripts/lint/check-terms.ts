@@ -26,6 +26,8 @@ const TERMS_OF_OTHERS: Readonly<Record<string, string>> = {
   "src/server/routing/streams/follow/leader-read.ts": "the term of another leader",
   "src/server/routing/streams/write/write-queue.ts": "the term of another leader",
   "src/server/verification/entry-copies.ts": "the terms of entries",
+  "src/server/parking/parker.ts": "the term in a row",
+  "src/server/parking/unparker.ts": "the terms in the rows of two members",
 };
 
 const TERM = String.raw`(?:\bterm|[a-z]Term)\b`;

@@ -3,10 +3,8 @@ import { describeDisk } from "../base/cluster/disk-health.js";
 import { addressFields } from "../base/cluster/listener-addresses.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
 import { limits } from "../base/limits.js";
-import type { Logger, Metrics } from "../base/ports.js";
-import { scan } from "../base/scheduler/sliced.js";
+import type { Logger } from "../base/ports.js";
 import { isBefore, NEWEST_RELEASE } from "../base/settings/compatibility.js";
-import { isInternalTopic } from "../base/topics/coordinator-topic.js";
 import { GroupCoordinator } from "../core/broker/groups/group-coordinator.js";
 import type { QueueCluster } from "../core/broker/queues/queues-port.js";
 import type { LocalTiers } from "../core/broker/tiers/local-tiers.js";
@@ -20,7 +18,6 @@ import { OwnLeaderships } from "../core/cluster/own-leaderships.js";
 import type { ClusterView } from "../core/cluster/view.js";
 import { LinkCalls } from "../core/links/link-calls.js";
 import { PeerStreams } from "../core/links/peer-streams.js";
-import type { Replica, ReplicaManager } from "../core/replica/replica-ports.js";
 import type { LogSettings } from "../core/storage/log.js";
 import type { Protocol } from "../protocols/protocol.js";
 import type { EffectiveConfig } from "../server/config/effective-config.js";
@@ -69,8 +66,18 @@ const METADATA_LOG: LogSettings = {
 };
 const STREAM_GRACE_MS = 2_000;
 
-const createTunnelStreams = ({ transport, ports, metrics }: BrokerContext, view: LocalView): PeerStreams =>
-  new PeerStreams({ dial: transport.dial, clock: ports.clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
+function createStreams({ transport, ports, metrics }: BrokerContext, view: LocalView) {
+  const options = { dial: transport.dial, clock: ports.clock, metrics, view };
+  const ofTunnels = { ...options, windowBytes: limits.tunnelWindowBytes };
+  return {
+    peerStreams: new PeerStreams(options),
+    // Separate connections, so that the streams of one client cannot block or break those that this broker shares among
+    // all its clients.
+    tunnelStreams: new PeerStreams(ofTunnels),
+    // The pipes of AMQP and MQTT fill both directions too.
+    relayStreams: new PeerStreams(ofTunnels),
+  };
+}
 
 const createView = (
   { self, featureLevel, ports, scheduler, config }: BrokerContext,
@@ -160,20 +167,14 @@ function createParts(
     metrics,
     findReadable: readableChildren((): Routing => routing),
   });
-  const peerStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view });
-  // Separate connections, so that the streams of one client cannot block or break those that this broker shares among
-  // all its clients.
-  const tunnelStreams = createTunnelStreams(context, view);
-  // The pipes of AMQP and MQTT fill both directions too.
-  const relayStreams = createTunnelStreams(context, view);
+  const streams = createStreams(context, view);
   const routing = createRequestRouting(context, {
     view,
     tiers,
     controlPlane,
     dataPlane,
     coordinator,
-    peerStreams,
-    relayStreams,
+    ...streams,
     protocols: () => protocols.all,
   });
   const verification = createVerification(context, {
@@ -194,18 +195,8 @@ function createParts(
     protocols: () => protocols.all,
     clientServer: () => clientServer,
   });
-  const { reconciler } = controlPlane;
-  const { lags } = statistics;
-  const parking = createParking(context, {
-    view,
-    metadata,
-    replicas,
-    ownLeaderships,
-    reconciler,
-    dataPlane,
-    routing,
-    lags,
-  });
+  const planes = { controlPlane, dataPlane, routing, statistics };
+  const parking = createParking(context, { view, metadata, replicas, ownLeaderships, ...planes });
   const protocols: RunningProtocols = startProtocols(context, installed, {
     routing,
     replicas,
@@ -217,7 +208,7 @@ function createParts(
   const guards = createClientGuards(context, routing);
   const clientServer: PublicServer = createClientServer(context, {
     routing,
-    tunnelStreams,
+    tunnelStreams: streams.tunnelStreams,
     controlPlane,
     protocols,
     statistics,
@@ -225,20 +216,15 @@ function createParts(
     ...guards,
   });
   return {
+    ...planes,
+    ...streams,
     metadata,
     view,
     network,
     linkMonitor,
     replicas,
-    controlPlane,
-    dataPlane,
     tiers,
     coordinator,
-    peerStreams,
-    tunnelStreams,
-    relayStreams,
-    routing,
-    statistics,
     verification,
     protocols,
     guards,

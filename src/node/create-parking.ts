@@ -2,24 +2,24 @@ import type { LocalDataPlane } from "../core/broker/data-plane.js";
 import type { LocalView } from "../core/cluster/local-view.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
 import type { OwnLeaderships } from "../core/cluster/own-leaderships.js";
-import type { Reconciler } from "../core/cluster/reconciler.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
 import { Parker } from "../server/parking/parker.js";
 import type { ParkingParts } from "../server/parking/parking-parts.js";
 import { Unparker } from "../server/parking/unparker.js";
 import type { Routing } from "../server/routing/routing.js";
-import type { GroupLags } from "../server/statistics/group-lags.js";
 import type { BrokerContext } from "./broker-context.js";
+import type { ControlPlane } from "./create-control-plane.js";
+import type { BrokerStatistics } from "./create-statistics.js";
 
 interface Parts {
   readonly view: LocalView;
   readonly metadata: MetadataMachine;
   readonly replicas: LocalReplicaManager;
   readonly ownLeaderships: OwnLeaderships;
-  readonly reconciler: Reconciler;
+  readonly controlPlane: ControlPlane;
   readonly dataPlane: LocalDataPlane;
   readonly routing: Routing;
-  readonly lags: GroupLags;
+  readonly statistics: BrokerStatistics;
 }
 
 export interface BrokerParking {
@@ -31,7 +31,7 @@ export interface BrokerParking {
 
 export function createParking(context: BrokerContext, parts: Parts): BrokerParking {
   const { config, disk, metrics } = context;
-  const { view, metadata, replicas, reconciler } = parts;
+  const { view, metadata, replicas } = parts;
   const shared: ParkingParts = {
     view,
     replicas,
@@ -47,7 +47,7 @@ export function createParking(context: BrokerContext, parts: Parts): BrokerParki
   const parker = new Parker({
     ...shared,
     dataPlane: parts.dataPlane,
-    lags: parts.lags,
+    lags: parts.statistics.lags,
     targetOf: (id) => metadata.state.targetOf(id),
     settings: {
       get openReplicasMax() {
@@ -59,7 +59,7 @@ export function createParking(context: BrokerContext, parts: Parts): BrokerParki
   const unparker = new Unparker({
     ...shared,
     ownLeaderships: parts.ownLeaderships,
-    open: (id) => reconciler.unpark(id),
+    open: (id) => parts.controlPlane.reconciler.unpark(id),
     electionTimeoutMs: config.timing.electionTimeoutMs,
   });
   view.onLeaderSought((id) => {

@@ -1,4 +1,4 @@
-import type { LogIndex, ReplicaId, ReplicaSetId } from "../../src/base/ids.js";
+import type { LogIndex, ReplicaSetId } from "../../src/base/ids.js";
 import { term } from "../../src/base/ids.js";
 import type { HardState } from "../../src/core/consensus/types.js";
 import type { PageChange, ReplicaRecord, ReplicaStore, Snapshot } from "../../src/core/storage/replica-store.js";

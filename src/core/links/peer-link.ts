@@ -13,7 +13,7 @@ import type { DiskRoom } from "../../base/cluster/disk-room.js";
 import type { LinkReport } from "../../base/cluster/link-health.js";
 import { QuireError } from "../../base/errors.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import type { NodeId, ReplicaSetId, Term } from "../../base/ids.js";
+import type { NodeId } from "../../base/ids.js";
 import type { Clock, Logger, Random } from "../../base/ports.js";
 import type { Dial } from "../../wire/transport.js";
 import type { Leadership } from "../cluster/view.js";

@@ -4,7 +4,7 @@ import type { DiskRoom } from "../../base/cluster/disk-room.js";
 import type { LinkReport } from "../../base/cluster/link-health.js";
 import { QuireError } from "../../base/errors.js";
 import { features, supports } from "../../base/feature-level.js";
-import { type NodeId, nodeId, type ReplicaSetId, type Term } from "../../base/ids.js";
+import { type NodeId, nodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import type { Clock, Logger, Random, Timer } from "../../base/ports.js";
 import { brokerRemoved } from "../../base/refusals.js";

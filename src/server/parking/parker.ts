@@ -88,11 +88,13 @@ export class Parker {
   #planRound(): void {
     const { clock, settings, replicas } = this.#options;
     if (this.#timer !== undefined || this.#excess + replicas.parked.size <= 0 || this.#state !== "running") return;
-    this.#timer = clock.after(Math.min(ROUND_MS_MAX, settings.idleMs), async () => {
-      await this.#round();
-      this.#timer = undefined;
-      this.#planRound();
-    });
+    this.#timer = clock.after(Math.min(ROUND_MS_MAX, settings.idleMs), () => void this.#runRound());
+  }
+
+  async #runRound(): Promise<void> {
+    await this.#round();
+    this.#timer = undefined;
+    this.#planRound();
   }
 
   async #round(): Promise<void> {

@@ -152,7 +152,7 @@ export class VerificationJob {
 
   /** Verifies the next part of the running cycle. */
   async #advance({ number }: VerificationCycle): Promise<void> {
-    const { replicas, clock } = this.#options;
+    const { clock } = this.#options;
     const state = this.#state;
     const { log } = state.next;
     this.#remaining ??= (await this.#storedLogs()).filter((id) => log === undefined || id > log).sort((a, b) => b - a);
