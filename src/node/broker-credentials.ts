@@ -4,8 +4,7 @@ import { CallCredentials, ChannelCredentials, type ChannelOptions, type experime
 import { limits } from "../base/limits.js";
 import type { Clock } from "../base/ports.js";
 import { EXPECTED_NODE, ON_TLS_HANDSHAKE } from "../wire/channel-options.js";
-import { certifies } from "../wire/tls/certificate-names.js";
-import { securityOf } from "../wire/tls/connection-security.js";
+import { certifiedNodeIds, securityOf } from "../wire/tls/connection-security.js";
 import { explainHandshake } from "../wire/tls/explain-failure.js";
 import type { ReportFailure } from "../wire/tls/failure-log.js";
 import { contextOptions, type MaterialSource, type TlsMaterial } from "../wire/tls/tls-material.js";
@@ -112,9 +111,10 @@ export class BrokerCredentials extends ChannelCredentials {
 }
 
 function problemOf(socket: TLSSocket, expected: number | undefined): string | undefined {
-  const { nodeId, certificateProblem = "the other side presented no certificate" } = securityOf(socket, "brokers");
+  const security = securityOf(socket, "brokers");
+  const { nodeId, certificateProblem = "the other side presented no certificate" } = security;
   if (nodeId === undefined) return certificateProblem;
-  return expected === undefined || certifies({ certified: nodeId, claimed: expected })
+  return expected === undefined || certifiedNodeIds(security).includes(expected)
     ? undefined
     : `the certificate is that of broker ${nodeId}, not of broker ${expected}; check the address`;
 }

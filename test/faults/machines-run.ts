@@ -25,7 +25,10 @@ const stop = (): void => void process.kill(-process.pid, "SIGKILL");
 process.once("message", stop).once("disconnect", stop);
 
 const [firstPort = 0] = await freePorts(4 * PORTS_PER_MACHINE);
-const certificates = await makeCertificates(join(folder, "certificates"), { brokers: [1, 2, 3, 4] });
+const certificates = await makeCertificates(join(folder, "certificates"), {
+  brokers: [1, 2, 3, 4],
+  coversMachine: true,
+});
 const clientAddress = (nodeId: number): string => `127.0.0.1:${firstPort + (nodeId - 1) * PORTS_PER_MACHINE}`;
 const peerAddress = (nodeId: number): string => `127.0.0.1:${firstPort + (nodeId - 1) * PORTS_PER_MACHINE + PROCESSES}`;
 

@@ -13,7 +13,7 @@ export interface CertificateFiles {
 
 /** Whom a certificate names, and how it differs from a good one. */
 export type CertificateRequest = (
-  | { readonly broker: number; readonly hosts?: readonly string[] }
+  | { readonly broker: number; readonly hosts?: readonly string[]; readonly coversMachine?: boolean }
   | { readonly user: string }
 ) & {
   /**
@@ -40,7 +40,7 @@ export interface TestCertificates {
  */
 export async function makeCertificates(
   folder: string,
-  holders: { brokers?: readonly number[]; users?: readonly string[] } = {},
+  holders: { brokers?: readonly number[]; users?: readonly string[]; coversMachine?: boolean } = {},
 ): Promise<TestCertificates> {
   const startMs = Date.now() - 1_000 * DAY_MS;
   const authority = await createAuthority({ startMs, expiresMs: Date.now() + 3_650 * DAY_MS });
@@ -53,7 +53,12 @@ export async function makeCertificates(
     const holder: Holder =
       "user" in request
         ? { kind: "user", name: request.user }
-        : { kind: "broker", nodeId: request.broker, hosts: request.hosts ?? ["127.0.0.1", "localhost"] };
+        : {
+            kind: "broker",
+            nodeId: request.broker,
+            hosts: request.hosts ?? ["127.0.0.1", "localhost"],
+            coversMachine: request.coversMachine ?? false,
+          };
     const path = join(folder, `${holder.kind}-${++issued}`);
     const files = { certFile: `${path}.crt`, keyFile: `${path}.key` };
     const key = createKey();
@@ -64,7 +69,8 @@ export async function makeCertificates(
   }
 
   const made = new Map<number | string, CertificateFiles>();
-  for (const broker of holders.brokers ?? []) made.set(broker, await issue({ broker }));
+  for (const broker of holders.brokers ?? [])
+    made.set(broker, await issue({ broker, coversMachine: holders.coversMachine ?? false }));
   for (const user of holders.users ?? []) made.set(user, await issue({ user }));
   const filesOf = (holder: number | string): CertificateFiles =>
     made.get(holder) ?? assert.fail(`no certificate was made for ${holder}`);

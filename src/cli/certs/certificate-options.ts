@@ -5,7 +5,7 @@ import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { systemClock } from "../../base/system-ports.js";
 import { shellWord } from "../../base/text/shell-word.js";
-import type { Holder, Validity } from "./certificate.js";
+import type { BrokerHolder, Holder, Validity } from "./certificate.js";
 
 const DAY_MS = 86_400_000;
 export const AUTHORITY_DAYS = 3_650;
@@ -51,6 +51,10 @@ export const holderOptions = {
     requiresArg: true,
     describe: "Name or IP address at which clients or brokers reach the broker; can be given several times",
   },
+  machine: {
+    type: "boolean",
+    describe: "With --broker N: also valid for the brokers N + 1000, N + 2000 and so on of the setting processes",
+  },
   user: { type: "string", requiresArg: true, conflicts: "host", describe: "Name of a user" },
   device: {
     type: "string",
@@ -80,9 +84,14 @@ export function checkHost(given: string): string {
 }
 
 /** @throws QuireError INVALID_FIELD */
-export function brokerHolder(nodeId: number, hosts: readonly string[]): Holder {
+export function brokerHolder(nodeId: number, hosts: readonly string[], { coversMachine = false } = {}): BrokerHolder {
   if (nodeId < 1 || nodeId > limits.nodeIdMax)
     throw new QuireError("INVALID_FIELD", `--broker ${nodeId} is not a node id from 1 to ${limits.nodeIdMax}`);
+  if (coversMachine && nodeId >= limits.nodeIdStep)
+    throw new QuireError(
+      "INVALID_FIELD",
+      `--machine needs the first broker of a machine, whose node id is below ${limits.nodeIdStep}`,
+    );
   if (hosts.length === 0)
     throw new QuireError(
       "INVALID_FIELD",
@@ -95,7 +104,7 @@ export function brokerHolder(nodeId: number, hosts: readonly string[]): Holder {
       "INVALID_FIELD",
       `nobody can connect to ${wildcard}; give the name or address of the broker's machine`,
     );
-  return { kind: "broker", nodeId, hosts: checked };
+  return { kind: "broker", nodeId, hosts: checked, ...(coversMachine && { coversMachine }) };
 }
 
 /** @throws QuireError INVALID_NAME */

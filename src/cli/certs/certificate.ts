@@ -7,7 +7,7 @@ import "reflect-metadata";
 import { createPrivateKey, createPublicKey, generateKeyPairSync, subtle, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import * as x509 from "@peculiar/x509";
-import { BROKER_URI_PREFIX } from "../../wire/tls/certificate-names.js";
+import { BROKER_URI_PREFIX, MACHINE_URI_PREFIX } from "../../wire/tls/certificate-names.js";
 
 /** A certificate and its private key, both as PEM. */
 export interface Identity {
@@ -15,10 +15,16 @@ export interface Identity {
   readonly key: string;
 }
 
+export interface BrokerHolder {
+  readonly kind: "broker";
+  readonly nodeId: number;
+  readonly hosts: readonly string[];
+  /** Whether the certificate is also valid for the further brokers of `processes`. */
+  readonly coversMachine?: boolean;
+}
+
 /** The holder that a certificate names. The certificates of users and devices differ only in their authority. */
-export type Holder =
-  | { readonly kind: "broker"; readonly nodeId: number; readonly hosts: readonly string[] }
-  | { readonly kind: "user" | "device"; readonly name: string };
+export type Holder = BrokerHolder | { readonly kind: "user" | "device"; readonly name: string };
 
 /** Both times are milliseconds since 1970. Certificates store whole seconds. */
 export interface Validity {
@@ -103,12 +109,11 @@ function holderExtensions(holder: Holder): x509.Extension[] {
   const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
   if (holder.kind !== "broker") return [new x509.ExtendedKeyUsageExtension([clientAuth])];
   const hosts = holder.hosts.map((value): x509.JsonGeneralName => ({ type: isIP(value) === 0 ? "dns" : "ip", value }));
+  const prefixes = holder.coversMachine ? [BROKER_URI_PREFIX, MACHINE_URI_PREFIX] : [BROKER_URI_PREFIX];
+  const uris = prefixes.map((prefix): x509.JsonGeneralName => ({ type: "url", value: `${prefix}${holder.nodeId}` }));
   return [
     new x509.ExtendedKeyUsageExtension([serverAuth, clientAuth]),
-    new x509.SubjectAlternativeNameExtension([
-      { type: "url", value: `${BROKER_URI_PREFIX}${holder.nodeId}` },
-      ...hosts,
-    ]),
+    new x509.SubjectAlternativeNameExtension([...uris, ...hosts]),
   ];
 }
 
@@ -172,5 +177,7 @@ function holderOf(certificate: x509.X509Certificate, commonName: string): Holder
   const uri = names.find(({ type, value }) => type === "url" && value.startsWith(BROKER_URI_PREFIX));
   if (uri === undefined) return commonName === "" ? undefined : { kind: "user", name: commonName };
   const hosts = names.filter(({ type }) => type === "dns" || type === "ip").map(({ value }) => value);
-  return { kind: "broker", nodeId: Number(uri.value.slice(BROKER_URI_PREFIX.length)), hosts };
+  const nodeId = Number(uri.value.slice(BROKER_URI_PREFIX.length));
+  const coversMachine = names.some(({ type, value }) => type === "url" && value === `${MACHINE_URI_PREFIX}${nodeId}`);
+  return { kind: "broker", nodeId, hosts, ...(coversMachine && { coversMachine }) };
 }

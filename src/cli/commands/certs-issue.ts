@@ -24,11 +24,12 @@ export const certsIssueCommand = command({
     ["$0 certs issue --user billing --days 90", "for a user who logs in with a certificate"],
     ["$0 certs issue --device s-17 --folder sensors", "for a device, after quire certs init --folder sensors"],
   ],
-  async run({ broker, host = [], user, device, days, folder, json }) {
+  async run({ broker, host = [], machine = false, user, device, days, folder, json }) {
     const client = user !== undefined ? userHolder(user) : device !== undefined ? deviceHolder(device) : undefined;
-    const holder = broker !== undefined ? brokerHolder(broker, host) : client;
+    const holder = broker !== undefined ? brokerHolder(broker, host, { coversMachine: machine }) : client;
     if (holder === undefined)
       throw new QuireError("INVALID_FIELD", "missing: --broker with --host, or --user, or --device");
+    if (machine && broker === undefined) throw new QuireError("INVALID_FIELD", "--machine needs --broker");
     const validity = validFor(days);
     const written = await issue(folder, holder, validity);
     printWritten(written, {

@@ -33,6 +33,7 @@ export const certsRenewCommand = command({
   examples: [
     ["$0 certs renew", "all brokers and users; their keys stay"],
     ["$0 certs renew --broker 2 --host new.example --new-key", "for a broker that moves to another machine"],
+    ["$0 certs renew --broker 2 --machine", "before broker 2 gets the setting processes"],
     ["$0 certs renew --authority", "before the authority expires"],
   ],
   async run(args) {
@@ -57,15 +58,17 @@ interface Selection {
   readonly folder: string;
   readonly broker: number | undefined;
   readonly host: readonly string[] | undefined;
+  readonly machine: boolean | undefined;
   readonly user: string | undefined;
   readonly device: string | undefined;
   readonly authority: boolean;
 }
 
 /** Returns the certificates to renew, with the hosts that they get. @throws QuireError INVALID_FIELD */
-function select({ folder, broker, host, user, device, authority }: Selection): Issued[] {
+function select({ folder, broker, host, machine, user, device, authority }: Selection): Issued[] {
   if (host !== undefined && broker === undefined)
     throw new QuireError("INVALID_FIELD", "--host needs --broker, because it replaces the hosts of one broker");
+  if (machine !== undefined && broker === undefined) throw new QuireError("INVALID_FIELD", "--machine needs --broker");
   const name = Object.entries({ broker, user, device })
     .find(([, given]) => given !== undefined)
     ?.join(" ");
@@ -76,7 +79,11 @@ function select({ folder, broker, host, user, device, authority }: Selection): I
       `${folder} has no certificate of ${name ?? "a broker or user"}; make one with quire certs issue`,
     );
   }
-  return host === undefined || broker === undefined
-    ? selected
-    : selected.map((issued) => ({ ...issued, holder: brokerHolder(broker, host) }));
+  if (host === undefined && machine === undefined) return selected;
+  return selected.map((issued) => {
+    const { holder } = issued;
+    if (holder.kind !== "broker") return issued;
+    const coversMachine = machine ?? holder.coversMachine ?? false;
+    return { ...issued, holder: brokerHolder(holder.nodeId, host ?? holder.hosts, { coversMachine }) };
+  });
 }

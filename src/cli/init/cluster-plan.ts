@@ -72,7 +72,9 @@ export function planCluster({ hosts: given, root, portBase, listeners: chosen, r
     );
   const brokers = hosts.map((host, at): BrokerPlan => {
     const nodeId = at + 1;
-    const holder = brokerHolder(nodeId, isLocal ? [host, "localhost", "127.0.0.1"] : [host]);
+    const holder = brokerHolder(nodeId, isLocal ? [host, "localhost", "127.0.0.1"] : [host], {
+      coversMachine: !isLocal,
+    });
     const { folder } = holderFiles(root, holder);
     const shift = isLocal ? at : 0;
     const client = portBase + shift;

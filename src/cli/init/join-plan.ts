@@ -67,7 +67,8 @@ export function planJoin(wishes: JoinWishes, known: KnownCluster): JoinPlan {
   if (twin !== undefined)
     refuse(`${host} already has broker ${twin.nodeId}; for its successor on that machine, give a new --node-id`);
   const nodeId = chooseNodeId(wishes.nodeId, known);
-  const holder = brokerHolder(nodeId, isLocal ? [host, "localhost", "127.0.0.1"] : [host]);
+  const isAuto = model.hasAutoProcesses && !isLocal && nodeId < limits.nodeIdStep;
+  const holder = brokerHolder(nodeId, isLocal ? [host, "localhost", "127.0.0.1"] : [host], { coversMachine: isAuto });
   const { folder } = holderFiles(wishes.root, holder);
   const addresses = addressesAt(host, portShift(wishes.port, model, isLocal ? configs : []), model);
   const others = new Set([...model.peers.map(({ address }) => address), ...model.join, ...configs.map(peerAddressOf)]);
@@ -77,7 +78,7 @@ export function planJoin(wishes: JoinWishes, known: KnownCluster): JoinPlan {
     peers: undefined,
     newCluster: undefined,
     machine: undefined,
-    processes: model.hasAutoProcesses && !isLocal ? "auto" : undefined,
+    processes: isAuto ? "auto" : undefined,
     ...addresses,
     join: [...others].filter((address) => address !== addresses.peerAdvertise).slice(-JOIN_ADDRESSES_MAX),
     ...pathsIn(isLocal ? resolve(folder) : SETTINGS_FOLDER, model),
@@ -87,7 +88,7 @@ export function planJoin(wishes: JoinWishes, known: KnownCluster): JoinPlan {
   // Without `join`, the broker would found a cluster of its own.
   if (changes.join.length === 0) refuse(`the cluster has no other broker than the one at ${host}; give another host`);
   const notes =
-    model.processes > 1
+    model.processes > 1 && !isAuto
       ? [`The setting processes: ${model.processes} is not copied, because the machines may differ; consider auto.`]
       : [];
   return { nodeId, holder, host, folder, isLocal, address: addresses.advertise, changes, notes };

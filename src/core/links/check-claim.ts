@@ -1,10 +1,9 @@
 import { QuireError } from "../../base/errors.js";
-import { certifies } from "../../wire/tls/certificate-names.js";
 
 /**
- * Checks that a broker speaks for itself, or for a further broker of its machine.
+ * Checks that a broker claims only a node id for which its certificate is valid.
  *
- * @param certified the node id in the certificate of the connection. Undefined without TLS; `tls.mode` decides whether
+ * @param certified the node ids of the certificate of the connection. Empty without TLS; `tls.mode` decides whether
  *   such a connection is accepted
  * @throws QuireError CLUSTER_MISMATCH
  */
@@ -13,14 +12,15 @@ export function checkClaim({
   certified,
 }: {
   readonly claimed: number;
-  readonly certified: number | undefined;
+  readonly certified: readonly number[];
 }): void {
-  if (certified === undefined || certifies({ certified, claimed })) return;
+  const [own] = certified;
+  if (own === undefined || certified.includes(claimed)) return;
   throw new QuireError(
     "CLUSTER_MISMATCH",
-    `the sender claims to be broker ${claimed}, but its certificate is that of broker ${certified}`,
+    `the sender claims to be broker ${claimed}, but its certificate is that of broker ${own}`,
     {
-      details: { theirs: claimed, expected: certified },
+      details: { theirs: claimed, expected: own },
     },
   );
 }

@@ -4,6 +4,7 @@ import type { Clock, Timer } from "../../base/ports.js";
 import { connectionOf } from "../../wire/server/call-connection.js";
 import { readLargeMessages } from "../../wire/server/read-large-messages.js";
 import { toServiceError } from "../../wire/status.js";
+import { certifiedNodeIds } from "../../wire/tls/connection-security.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
 import { decodePeerMessage, encodePeerMessage, type Hello, type IncomingMessage } from "./peer-message-codec.js";
 import type { StreamKind } from "./peer-service.js";
@@ -63,9 +64,9 @@ export class IncomingStream {
     for (const event of ["cancelled", "end", "error", "close"]) call.on(event, () => this.#ended());
   }
 
-  /** The node id in the certificate of the peer; undefined without TLS. */
-  get certifiedNodeId(): number | undefined {
-    return connectionOf(this.#call.metadata).nodeId;
+  /** The node ids for which the certificate of the peer is valid; empty without TLS. */
+  get certifiedNodeIds(): readonly number[] {
+    return certifiedNodeIds(connectionOf(this.#call.metadata));
   }
 
   /** Sends an error to the peer and closes the stream. */

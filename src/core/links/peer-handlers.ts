@@ -7,6 +7,7 @@ import { isForwarded } from "../../wire/forwarding.js";
 import type { Handlers } from "../../wire/method.js";
 import { connectionOf } from "../../wire/server/call-connection.js";
 import { toServiceError } from "../../wire/status.js";
+import { certifiedNodeIds } from "../../wire/tls/connection-security.js";
 import type { CompletenessReport } from "../cluster/completeness.js";
 import type { FormationHandler } from "../cluster/formation/formation-types.js";
 import type { GroupChange, GroupInfo } from "../cluster/group-info.js";
@@ -146,12 +147,11 @@ async function register(
   const featureLevel = featureLevelFrom(message);
   const admin = adminOf(options);
   const wasForwarded = isForwarded(headers);
-  const certified = connectionOf(headers).nodeId;
+  const certified = certifiedNodeIds(connectionOf(headers));
   // A member that forwards a registration has checked the certificate of the broker that registers.
-  if (!(wasForwarded && certified !== undefined && options.isMember(certified))) {
+  if (!(wasForwarded && certified.some((id) => options.isMember(id)))) {
     checkClaim({ claimed: broker.nodeId, certified });
-    const isNewWithMachineCertificate =
-      certified !== undefined && certified !== broker.nodeId && !options.isMember(broker.nodeId);
+    const isNewWithMachineCertificate = certified.slice(1).includes(broker.nodeId) && !options.isMember(broker.nodeId);
     if (isNewWithMachineCertificate) options.requireFeature?.(features.machineCertificates);
   }
   try {

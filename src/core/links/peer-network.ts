@@ -232,7 +232,7 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
     let link = this.#links.get(nodeId(hello.nodeId));
     const answer = { protocolVersion: PROTOCOL_VERSION, ...self, toNodeId: hello.nodeId };
     try {
-      checkClaim({ claimed: hello.nodeId, certified: stream.certifiedNodeId });
+      checkClaim({ claimed: hello.nodeId, certified: stream.certifiedNodeIds });
       checkHello(hello, link?.nodeId ?? hello.nodeId, self.clusterId);
       // This check comes first, because a broker that returns after a long time may find other brokers at the addresses
       // that it knows.

@@ -18,7 +18,7 @@ export const nodeIdAt = ({ nodeId }: Config, place: number): number => nodeId + 
  * The name of the folder with the data of a further broker, and of the one with its certificate, as `quire certs issue`
  * names it.
  */
-const folderNameOf = (nodeId: number): string => `broker-${nodeId}`;
+export const folderNameOf = (nodeId: number): string => `broker-${nodeId}`;
 
 /** The file in the first broker's data folder with the number that `processes: auto` has chosen. */
 export const PROCESSES_FILE = "processes";
@@ -55,7 +55,7 @@ function furtherBroker(first: Config, place: number): Config {
     ),
   });
   const own = (file: string): string => (file === "" ? "" : join(dirname(file), folderNameOf(nodeId), basename(file)));
-  // Without a certificate of its own, the broker uses that of the first one.
+  // Without a certificate of its own, the broker uses that of the first one, which must name the machine.
   const hasOwnCertificate = existsSync(own(tls.certFile));
   const peerAdvertise = first.peerAdvertise || (peers.find((peer) => peer.nodeId === first.nodeId)?.address ?? "");
   const firstAddress = peerAdvertise || first.peerListen;

@@ -2,6 +2,8 @@
 import { limits } from "../../base/limits.js";
 
 export const BROKER_URI_PREFIX = "urn:quire:broker:";
+/** With the same node id, this further URI extends a certificate to the brokers that `processes` derives from it. */
+export const MACHINE_URI_PREFIX = "urn:quire:machine:";
 
 /**
  * Returns what follows the prefix in each broker URI of a certificate.
@@ -22,9 +24,11 @@ export function nodeIdIn(altNames: string | undefined): number | undefined {
   return others.length === 0 && /^[1-9]\d{0,8}$/.test(name) ? Number(name) : undefined;
 }
 
-/** Whether a certificate is valid for a node id: its own, or one that the setting `processes` derives from it. */
-export function certifies({ certified, claimed }: { readonly certified: number; readonly claimed: number }): boolean {
-  const isOnMachine =
-    claimed % limits.nodeIdStep === certified && claimed < limits.processesPerMachine * limits.nodeIdStep;
-  return claimed === certified || isOnMachine;
+/** Returns the node ids for which a certificate is valid, its own first. Empty unless it names exactly one broker. */
+export function nodeIdsIn(altNames: string | undefined): number[] {
+  const nodeId = nodeIdIn(altNames);
+  if (nodeId === undefined) return [];
+  const namesMachine = (altNames ?? "").split(", ").includes(`URI:${MACHINE_URI_PREFIX}${nodeId}`);
+  if (!namesMachine || nodeId >= limits.nodeIdStep) return [nodeId];
+  return Array.from({ length: limits.processesPerMachine }, (_, place) => nodeId + place * limits.nodeIdStep);
 }

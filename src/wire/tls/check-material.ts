@@ -2,7 +2,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { QuireError } from "../../base/errors.js";
-import { BROKER_URI_PREFIX, certifies, nodeIdIn } from "./certificate-names.js";
+import { BROKER_URI_PREFIX, nodeIdsIn } from "./certificate-names.js";
 import { isSignedBy } from "./client-authorities.js";
 import { certificateBlocks, contextOptions, type TlsMaterial } from "./tls-material.js";
 
@@ -200,13 +200,14 @@ function keyIn(pem: string, files: TlsFiles): KeyObject {
 }
 
 function holderProblem(certificate: X509Certificate, nodeId: number): string | undefined {
-  const named = nodeIdIn(certificate.subjectAltName);
+  const certified = nodeIdsIn(certificate.subjectAltName);
+  const [named] = certified;
   if (named === undefined)
     return (
       "is not the certificate of a broker; " +
       `it must have the URI ${BROKER_URI_PREFIX}${nodeId} as an alternative name`
     );
-  if (!certifies({ certified: named, claimed: nodeId }))
+  if (!certified.includes(nodeId))
     return (
       `is the certificate of broker ${named}, but this is broker ${nodeId}; ` +
       "use the files of this broker, or correct nodeId"

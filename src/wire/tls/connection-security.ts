@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import type { PeerCertificate, TLSSocket } from "node:tls";
 import { DEVICE_PREFIX, isDeviceName } from "../../base/access/access-names.js";
 import { subjectKey } from "../../base/access/principals.js";
-import { hasBrokerUri, nodeIdIn } from "./certificate-names.js";
+import { hasBrokerUri, nodeIdsIn } from "./certificate-names.js";
 import type { ClientAuthorities } from "./client-authorities.js";
 import { explainVerification } from "./explain-failure.js";
 
@@ -22,7 +22,13 @@ export interface ConnectionSecurity {
   readonly certificateProblem?: string;
   /** The node id in the certificate of another broker. Only on the port for brokers. */
   readonly nodeId?: number;
+  /** The further node ids for which the certificate of a machine is valid. */
+  readonly furtherNodeIds?: readonly number[];
 }
+
+/** Returns the node ids that the other side may claim, its own first. Empty without the certificate of a broker. */
+export const certifiedNodeIds = ({ nodeId, furtherNodeIds = [] }: ConnectionSecurity): readonly number[] =>
+  nodeId === undefined ? [] : [nodeId, ...furtherNodeIds];
 
 /** Who connects to a port. Brokers must present a certificate, clients may, and browsers are not asked for one. */
 export type Audience = "brokers" | "clients" | "browsers";
@@ -56,8 +62,9 @@ export function securityOf(socket: Socket, audience: Audience): ConnectionSecuri
       explainVerification(String(socket.authorizationError), audience === "brokers" ? "tls.caFile" : clientFiles),
     );
   if (audience === "brokers") {
-    const nodeId = nodeIdIn(presented.subjectaltname);
-    return nodeId === undefined ? refused("the certificate is not that of a broker") : { ...ENCRYPTED, nodeId };
+    const [nodeId, ...furtherNodeIds] = nodeIdsIn(presented.subjectaltname);
+    if (nodeId === undefined) return refused("the certificate is not that of a broker");
+    return { ...ENCRYPTED, nodeId, ...(furtherNodeIds.length > 0 && { furtherNodeIds }) };
   }
   if (hasBrokerUri(presented.subjectaltname)) return refused("the certificate is that of a broker, and names no user");
   // Node returns an array if the subject has several common names.

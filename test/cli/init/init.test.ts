@@ -9,6 +9,7 @@ import { namesIn } from "../../../src/cli/certs/files.js";
 import { resolve } from "../../../src/node/settings.js";
 import { readSettingsFile } from "../../../src/server/config/read-file.js";
 import type { Config } from "../../../src/server/config/settings.js";
+import { nodeIdsIn } from "../../../src/wire/tls/certificate-names.js";
 import { Workspace } from "../certs/workspace.js";
 
 const configIn = (path: string): Config => resolve({ file: readSettingsFile(path) }).config;
@@ -132,4 +133,21 @@ test("machines use all their cores, also one that is added later, but brokers on
   using local = new Workspace();
   await local.succeed("init", "localhost", "localhost", "localhost");
   assert.ok(!configOf(local, 1).hasAutoProcesses);
+});
+
+test("a certificate covers its machine with processes: auto or on request, and a renewal keeps that", async () => {
+  using space = new Workspace();
+  await space.succeed("init", "a", "b", "c");
+  await space.succeed("broker", "add", "d");
+  await space.succeed("certs", "issue", "--broker", "5", "--host", "e");
+  const covers = (nodeId: number): boolean => {
+    const { subjectAltName } = new X509Certificate(space.read(`broker-${nodeId}/broker.crt`));
+    return nodeIdsIn(subjectAltName).includes(nodeId + 1_000);
+  };
+  await space.succeed("certs", "renew");
+  await space.succeed("certs", "renew", "--broker", "1", "--host", "z");
+  assert.deepEqual([1, 4, 5].map(covers), [true, true, false]);
+  await space.succeed("certs", "renew", "--broker", "5", "--machine");
+  await space.succeed("certs", "renew", "--broker", "4", "--machine=false");
+  assert.deepEqual([4, 5].map(covers), [false, true]);
 });

@@ -8,6 +8,7 @@ import { encodeCheckedJson } from "../../../src/core/storage/checked-json.js";
 import { newBrokers } from "../../../src/node/new-brokers.js";
 import { resolve } from "../../../src/node/settings.js";
 import { machineBrokers } from "../../../src/server/config/machine-brokers.js";
+import { makeCertificates } from "../../support/certificates.js";
 
 const check = (content: object): void => checkMachine(resolve({ file: { name: "quire.yaml", content } }).config);
 
@@ -29,6 +30,15 @@ test("too few processes for the brokers that have data are refused", (context) =
       /data of broker 2001, which would not start; set processes to 3\..*quire broker remove 2001/,
     );
   }
+});
+
+test("a further broker without a valid certificate is refused with the commands that make one", async (context) => {
+  const dataFolder = folderWith(context, 1001, "unused");
+  const { caFile, issue } = await makeCertificates(dataFolder);
+  const checkWith = (files: object) => check({ dataFolder, tls: { ...files, caFile }, processes: 3 });
+  checkWith(await issue({ broker: 1, coversMachine: true }));
+  const plain = await issue({ broker: 1 });
+  assert.throws(() => checkWith(plain), /broker 1001, 2001; .*renew --broker 1 --machine.*issue --broker 1001 --host/);
 });
 
 test("a further broker keeps a certificate of its own, and otherwise uses that of the first one", (context) => {

@@ -193,15 +193,25 @@ test("a link is refused if its Hello names another broker than its certificate",
   assert.match(await refusalOf(3), /does not know yet that broker 3 belongs to this cluster/);
 });
 
-test("a certificate is also valid for the further brokers of its machine, and for no others", async (context) => {
+const ofMachine = (broker: number) => ours.issue({ broker, coversMachine: true });
+
+test("a certificate that does not name its machine is valid for one node id", async (context) => {
   const { address, registered } = await serve(context, ours.broker(1));
   const { peers } = dialer(context, ours.broker(2));
+  await assert.rejects(peers.probe(address, 1001), /that of broker 1, not of broker 1001/);
+  await assert.rejects(peers.register(address, info(1002)), /claims to be broker 1002/);
+  assert.deepEqual(registered, []);
+});
+
+test("the certificate of a machine is valid for its further brokers, and for no others", async (context) => {
+  const { address, registered } = await serve(context, await ofMachine(1));
+  const { peers } = dialer(context, await ofMachine(2));
   await peers.probe(address, 2001);
   await assert.rejects(peers.probe(address, 1002), /that of broker 1, not of broker 1002/);
   await peers.register(address, info(1002));
   for (const other of [1003, 64_002])
     await assert.rejects(peers.register(address, info(other)), { reason: "CLUSTER_MISMATCH" });
-  const further = dialer(context, await ours.issue({ broker: 1002 })).peers;
+  const further = dialer(context, await ofMachine(1002)).peers;
   for (const other of [2, 2002])
     await assert.rejects(further.register(address, info(other)), { reason: "CLUSTER_MISMATCH" });
   assert.deepEqual(registered, [1002]);
@@ -210,7 +220,7 @@ test("a certificate is also valid for the further brokers of its machine, and fo
 test("a further broker joins with the certificate of its machine only from feature level 11", async (context) => {
   const { address, registered } = await serve(context, ours.broker(1), 10);
   await assert.rejects(
-    dialer(context, ours.broker(2)).peers.register(address, info(1002)),
+    dialer(context, await ofMachine(2)).peers.register(address, info(1002)),
     /one certificate for all brokers/,
   );
   await dialer(context, await ours.issue({ broker: 1002 })).peers.register(address, info(1002));

@@ -43,7 +43,7 @@ export async function fakeCertManager(api: ControlPlane): Promise<(namespace: st
       if (spec.isCA || (await api.call("GET", `${secrets}/${spec.secretName}`)) !== undefined) continue;
       const nodeId = spec.uris?.[0]?.replace(BROKER_URI_PREFIX, "");
       const holder: Holder = nodeId
-        ? { kind: "broker", nodeId: Number(nodeId), hosts: spec.dnsNames ?? [] }
+        ? { kind: "broker", nodeId: Number(nodeId), hosts: spec.dnsNames ?? [], coversMachine: spec.uris?.length === 2 }
         : { kind: "user", name: spec.commonName };
       const key = createKey();
       const stringData = {

@@ -64,7 +64,7 @@ metadata:
 spec:
   commonName: Quire broker {{ $id }}
   secretName: {{ $name }}-broker-{{ $id }}
-  uris: ["urn:quire:broker:{{ $id }}"]
+  uris: ["urn:quire:broker:{{ $id }}"{{ if include "quire.hasProcesses" . }}, "urn:quire:machine:{{ $id }}"{{ end }}]
   # localhost is for `kubectl port-forward`.
   dnsNames: {{ concat (list (printf "%s-%d.%s" $name $id (include "quire.domain" .)) "localhost") (include "quire.hosts" . | fromJsonArray) | toJson }}
   usages: [digital signature, server auth, client auth]

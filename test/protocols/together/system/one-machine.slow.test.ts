@@ -20,7 +20,7 @@ test("one broker becomes two behind one certificate, one port for each protocol,
   const folder = mkdtempSync(join(tmpdir(), "quire-one-machine-"));
   const [first = 0] = await freePorts(10);
   const at = (offset: number): string => `127.0.0.1:${first + offset}`;
-  const certificates = await makeCertificates(folder, { brokers: [1] });
+  const certificates = await makeCertificates(folder, { brokers: [1], coversMachine: true });
   const ca = readFileSync(certificates.caFile);
   const dataFolder = join(folder, "data");
   const settings = {
