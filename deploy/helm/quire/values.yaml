@@ -73,8 +73,8 @@ resources:
 # required: no two brokers share a node. preferred: they do if there are too few nodes.
 antiAffinity: required
 # Whether the pods of a node count as one machine, so that the replicas of a partition avoid sharing it.
-# Default: true for a new installation. An upgrade keeps what the installation has.
-nodeIsMachine: null
+# With fewer than three nodes, new topics then get fewer replicas. Either way, the cluster warns of replicas that share a node.
+nodeIsMachine: false
 # The label of nodes that names their rack, such as topology.kubernetes.io/zone. Pods, and the replicas of each partition, are then spread over the racks.
 # To read the label, the pods get the right to read nodes.
 rackLabel: ""

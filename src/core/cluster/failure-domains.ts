@@ -16,6 +16,13 @@ export const rackKeyOf = (broker: Located & Pick<BrokerInfo, "rack">): string =>
 
 export const countMachines = (brokers: readonly Located[]): number => new Set(brokers.map(machineOf)).size;
 
+/** The Helm chart gives such a name to a pod that counts as a machine, but may share its node. */
+const POD_PREFIX = /^pod-\d+@(?=node:)/;
+
+/** Like `countMachines`, but the pods of one Kubernetes node count once. Only for warnings, never for placement. */
+export const countHosts = (brokers: readonly Located[]): number =>
+  new Set(brokers.map((broker) => machineOf(broker).replace(POD_PREFIX, ""))).size;
+
 export const countRacks = (brokers: readonly (Located & Pick<BrokerInfo, "rack">)[]): number =>
   new Set(brokers.map(rackKeyOf)).size;
 

@@ -2,7 +2,7 @@ import type { BrokenLink } from "../../base/cluster/broken-links.js";
 import type { NodeId } from "../../base/ids.js";
 import type { Sliced } from "../../base/scheduler/sliced.js";
 import { allTopics } from "../../core/cluster/all-topics.js";
-import { countMachines } from "../../core/cluster/failure-domains.js";
+import { countHosts } from "../../core/cluster/failure-domains.js";
 import { isLost } from "../../core/cluster/lost-broker.js";
 import { finalBrokers } from "../../core/cluster/metadata/partition-move.js";
 import { shownLeader } from "../../core/cluster/shown-leader.js";
@@ -105,7 +105,7 @@ export class Placements {
 
   #isCrowded(partition: PartitionInfo): boolean {
     const brokers = finalBrokers(partition).map((nodeId) => this.#view.broker(nodeId) ?? { nodeId });
-    return countMachines(brokers) < brokers.length;
+    return countHosts(brokers) < brokers.length;
   }
 
   /** @param broken the broken links in both directions, such as `1-2` and `2-1` */

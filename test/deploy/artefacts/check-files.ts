@@ -179,15 +179,16 @@ test("the rule for the Prometheus Operator has the alerts unchanged", { skip }, 
   );
 });
 
-test("a pod's node is its machine in a new installation, and in an older one on request", { skip }, async () => {
-  const sourceWith = async (...flags: string[]) =>
-    (await rendered("StatefulSet", ...flags)).spec.template.spec.containers[0].env.find(
-      ({ name }: { name: string }) => name === "QUIRE_MACHINE",
-    )?.valueFrom.fieldRef.fieldPath;
-  assert.equal(await sourceWith(), "spec.nodeName");
-  assert.equal(await sourceWith("--set=nodeIsMachine=false"), undefined);
-  assert.equal(await sourceWith("--is-upgrade"), undefined);
-  assert.equal(await sourceWith("--is-upgrade", "--set=nodeIsMachine=true"), "spec.nodeName");
+test("a pod's node is its machine only on request, however the chart is rendered", { skip }, async () => {
+  const nodeVariables = async (...flags: string[]) =>
+    (await rendered("StatefulSet", ...flags)).spec.template.spec.containers[0].env
+      .filter((variable: object) => JSON.stringify(variable).includes("spec.nodeName"))
+      .map(({ name }: { name: string }) => name);
+  for (const how of [[], ["--is-upgrade"]]) {
+    assert.deepEqual(await nodeVariables(...how), []);
+    assert.deepEqual(await nodeVariables(...how, "--set=antiAffinity=preferred"), ["SHARED_NODE"]);
+    assert.deepEqual(await nodeVariables(...how, "--set=antiAffinity=preferred,nodeIsMachine=true"), ["QUIRE_MACHINE"]);
+  }
 });
 
 test("a pod with several brokers shares its ports, and is probed and scraped as a whole", { skip }, async () => {

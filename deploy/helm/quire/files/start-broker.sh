@@ -6,9 +6,14 @@ else
   export QUIRE_JOIN="$FOUNDER_ADDRESSES"
 fi
 # The settings listen at 0.0.0.0, because [::] fails on a node whose kernel has no IPv6.
-case "$POD_IP" in
+case "$FIRST_POD_IP" in
   *:*) export QUIRE_LISTEN="${QUIRE_LISTEN:-[::]:9701}" QUIRE_PEER_LISTEN="${QUIRE_PEER_LISTEN:-[::]:9801}" QUIRE_HTTP_LISTEN="${QUIRE_HTTP_LISTEN:-[::]:9601}" ;;
 esac
+# The pod remains a machine of its own. From a name of this form, the cluster learns which replicas share a node.
+if [ -n "${SHARED_NODE:-}" ] && [ -z "${QUIRE_MACHINE:-}" ]; then
+  QUIRE_MACHINE="$(printf 'pod-%s@node:%.200s' "$QUIRE_NODE_ID" "$SHARED_NODE")"
+  export QUIRE_MACHINE
+fi
 if [ -f /run/quire/rack/name ]; then
   QUIRE_RACK="$(cat /run/quire/rack/name)"
   export QUIRE_RACK

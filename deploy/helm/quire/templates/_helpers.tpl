@@ -49,12 +49,6 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ if ne (toString (dig "processes" 1 .Values.settings)) "1" }}true{{ end }}
 {{- end }}
 
-{{/* An upgrade keeps the former value, because the number of machines decides how many replicas a new topic gets. */}}
-{{- define "quire.nodeIsMachine" -}}
-{{- $before := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "quire.name" .) | dig "metadata" "annotations" "quire/node-is-machine" (toString .Release.IsInstall) -}}
-{{- if eq (ternary (toString .Values.nodeIsMachine) $before (kindIs "bool" .Values.nodeIsMachine)) "true" }}true{{ end -}}
-{{- end }}
-
 {{- define "quire.brokersSecret" -}}
 {{ .Values.tls.brokersSecret | default (printf "%s-brokers" (include "quire.name" .)) }}
 {{- end }}

@@ -12,7 +12,6 @@ metadata:
   labels: {{- include "quire.labels" . | nindent 4 }}
   annotations:
     quire/founders: {{ .Values.founders | quote }}
-    quire/node-is-machine: {{ include "quire.nodeIsMachine" . | default "false" | quote }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-headless
@@ -72,10 +71,12 @@ spec:
             - | {{- .Files.Get "files/start-broker.sh" | trim | nindent 14 }}
           env:
             - { name: QUIRE_NODE_ID, valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } } }
-            {{- if include "quire.nodeIsMachine" . }}
+            {{- if .Values.nodeIsMachine }}
             - { name: QUIRE_MACHINE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+            {{- else if eq .Values.antiAffinity "preferred" }}
+            - { name: SHARED_NODE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
             {{- end }}
-            - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
+            - { name: FIRST_POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             - { name: POD_HOST, value: "{{ $name }}-$(QUIRE_NODE_ID).{{ include "quire.domain" . }}" }
             - { name: QUIRE_ADVERTISE, value: "$(POD_HOST):9701" }
             - { name: QUIRE_PEER_ADVERTISE, value: "$(POD_HOST):9801" }

@@ -1,15 +1,20 @@
 import { plural } from "../../../base/text/format.js";
-import { countMachines } from "../../../core/cluster/failure-domains.js";
+import { countHosts, countMachines } from "../../../core/cluster/failure-domains.js";
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";
 import { listedTopic, topicArguments, topicTitle } from "./topic-names.js";
+
+const FOR_PODS =
+  "Give each pod its own Kubernetes node. With enough nodes for the replicas, " +
+  "you can instead set nodeIsMachine=true in the Helm chart, and run `quire cluster rebalance`";
 
 /** Finds partitions that lose several replicas if one machine fails. */
 export function* sharedMachines(findings: Findings): Iterable<Problem> {
   const { now, seen } = findings;
   const internal = [now.coordinators ?? [], now.kafkaCoordinators ?? [], now.mqttCoordinators ?? []].flat();
   const affected = [...now.topics.values(), ...internal].filter(({ crowded }) => crowded > 0);
-  const machines = countMachines(now.brokers.map(({ info }) => info).filter(({ state }) => state !== "leaving"));
+  const staying = now.brokers.map(({ info }) => info).filter(({ state }) => state !== "leaving");
+  const machines = countMachines(staying);
   // The topics that a rebalance can mend come first.
   const mendable = affected.find(({ topic }) => topic.replicas <= machines);
   const topic = (mendable ?? affected[0])?.topic;
@@ -23,11 +28,14 @@ export function* sharedMachines(findings: Findings): Iterable<Problem> {
   const fewer = isOfUser
     ? `, or run \`quire topic update ${topicArguments(topic.name, findings)} --replicas ${machines}\``
     : "";
+  const forMachines = (otherwise: string): string =>
+    mendable ? "Run `quire cluster rebalance`" : `Add machines until there are ${topic.replicas}${otherwise}`;
+  const podsShareNodes = countHosts(staying) < machines;
   const texts = (topics: string, otherwise: string) => ({
     summary:
       `${plural(partitions, "partition")} of ${topics} ${partitions === 1 ? "has" : "have"} ` +
       "several replicas on one machine, which fail together",
-    remedy: mendable ? "Run `quire cluster rebalance`" : `Add machines until there are ${topic.replicas}${otherwise}`,
+    remedy: podsShareNodes ? FOR_PODS : forMachines(otherwise),
   });
   const several = { topics: [topic.name], withoutNames: texts(plural(affected.length, "topic"), "") };
   yield {

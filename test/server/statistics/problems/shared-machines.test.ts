@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { CallContext } from "../../../../src/base/call-context.js";
+import { defaultReplicas } from "../../../../src/core/cluster/controller/placement.js";
 import { visiblePart } from "../../../../src/server/statistics/problems/visible-part.js";
 import { ObservedCluster } from "./observed-cluster.js";
 
@@ -29,4 +30,15 @@ test("a problem of several topics names none to a user who may not see it", () =
     JSON.stringify(visiblePart(problem, { permissions: { allows: () => isAllowed } } as unknown as CallContext));
   assert.match(textFor(true), /of orders and 1 other topic/);
   assert.doesNotMatch(textFor(false), /orders|payments/);
+});
+
+test("pods that share a node are a problem, but new topics keep their three replicas", () => {
+  const cluster = new ObservedCluster();
+  for (const pod of [1, 2, 3]) cluster.view.setMachine(pod, `pod-${pod}@node:worker-${pod}`);
+  assert.deepEqual(cluster.after(1), []);
+  for (const pod of [2, 3]) cluster.view.setMachine(pod, `pod-${pod}@node:worker-1`);
+  const [problem] = cluster.after(1);
+  assert.equal(problem?.kind, "REPLICAS_SHARE_MACHINE");
+  assert.match(problem.remedy, /nodeIsMachine=true/);
+  assert.equal(defaultReplicas(cluster.view), 3);
 });
