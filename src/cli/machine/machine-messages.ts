@@ -15,6 +15,8 @@ export type ToBroker =
   | { readonly kind: "listening"; readonly address: string; readonly problem?: string }
   /** Comes with a socket. */
   | { readonly kind: "connection"; readonly address: string }
+  /** Follows each `connection`, and asks for `accepted`. Node drops a `connection` if no file descriptor is left. */
+  | { readonly kind: "confirm"; readonly address: string }
   | { readonly kind: "use"; readonly reports: readonly UseReport[] };
 
 /** The supervisor's end of the channel to one process of a broker. */

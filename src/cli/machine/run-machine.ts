@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { QuireError } from "../../base/errors.js";
 import type { NodeStart } from "../../base/heap/node-start.js";
@@ -11,7 +11,8 @@ import { machineBrokers } from "../../server/config/machine-brokers.js";
 import type { Config } from "../../server/config/settings.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { brokerStart } from "./fit-heap.js";
-import type { BrokerChannel, ToSupervisor } from "./machine-messages.js";
+import type { ToSupervisor } from "./machine-messages.js";
+import { type Shared, share } from "./share.js";
 import { SharedPorts } from "./shared-ports.js";
 import { type Child, type ChildEvents, Supervisor } from "./supervisor.js";
 import { UseRelay } from "./use-relay.js";
@@ -55,38 +56,6 @@ export async function runMachine(config: Config, stopRequested: Promise<unknown>
       `none of the ${config.processes} brokers of this machine could start; the log says why`,
     );
   if (outcome === "unclean") process.exitCode = ExitCode.failed;
-}
-
-interface Shared {
-  readonly ports: SharedPorts;
-  readonly uses: UseRelay;
-}
-
-/** Lets the process of a broker take part in the shared ports and quotas until its channel closes. */
-function share(child: ChildProcess, { ports, uses }: Shared): void {
-  const channel: BrokerChannel = {
-    send: (message, socket, sent) =>
-      void child.send(message, socket, (error) => {
-        if (error) socket?.destroy();
-        sent?.();
-      }),
-  };
-  child.on("message", (message: ToSupervisor) => {
-    // A message may arrive after the channel has closed. The port would then stay open for ever.
-    if (!child.connected) return;
-    if (message.kind === "ready") uses.add(channel);
-    else if (message.kind === "use") uses.report(channel, message.report);
-    else if (message.kind === "serving") ports.setServing(channel, message.isServing);
-    else if (message.kind === "listen") void ports.listen(channel, message.address);
-    else if (message.kind === "accepted") ports.accepted(channel, message.address);
-    else if (message.kind === "close") ports.close(channel, message.address);
-  });
-  for (const event of ["disconnect", "exit"]) {
-    child.once(event, () => {
-      ports.closeAll(channel);
-      uses.remove(channel);
-    });
-  }
 }
 
 /**

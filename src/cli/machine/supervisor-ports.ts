@@ -35,6 +35,7 @@ export function supervisorPorts(): Required<Pick<BrokerPorts, "receiveSockets" |
   process.on("message", (message: ToBroker, socket) => {
     if (message.kind === "use") for (const report of message.reports) onReport?.(report);
     else if (message.kind === "listening") receivers.get(message.address)?.answered(message.problem);
+    else if (message.kind === "confirm") tellParent({ kind: "accepted", address: message.address });
     else take(message.address, socket as Socket | undefined);
   });
   // Without a supervisor the broker stops, which it can do only after its start has ended.
@@ -42,9 +43,7 @@ export function supervisorPorts(): Required<Pick<BrokerPorts, "receiveSockets" |
     for (const { answered } of receivers.values()) answered(undefined);
   });
 
-  /** The socket is missing if this process has no file descriptor left. */
   function take(address: string, socket: Socket | undefined): void {
-    tellParent({ kind: "accepted", address });
     const receiver = receivers.get(address);
     if (receiver === undefined) socket?.destroy();
     else if (socket !== undefined) receiver.accept(socket);
