@@ -1,6 +1,8 @@
 import { byMachine, type Machine } from "../../base/cluster/by-machine.js";
 import { QuireError } from "../../base/errors.js";
+import { limits } from "../../base/limits.js";
 import { shown } from "../../base/shown.js";
+import { shellWord } from "../../base/text/shell-word.js";
 import { suggest } from "../../base/text/suggest.js";
 import type { BrokerDescription } from "../../client/index.js";
 
@@ -17,6 +19,16 @@ export function findMachine(brokers: readonly BrokerDescription[], wanted: strin
     machines.find(({ name }) => name === wanted) ??
     machines.find((machine) => machine.brokers.some(({ nodeId }) => String(nodeId) === wanted));
   if (found !== undefined) return found;
+  // A removal may end for the first broker before the others. The machine must not seem removed then.
+  const rest = machines.find((machine) =>
+    machine.brokers.some(({ nodeId }) => String(nodeId % limits.nodeIdStep) === wanted),
+  );
+  if (rest !== undefined)
+    throw new QuireError(
+      "INVALID_FIELD",
+      `the cluster has no broker ${wanted}, but machine ${machineText(rest)} still belongs to it; ` +
+        `if you mean that machine, do not switch it off yet, and name it as ${shellWord(rest.name)}`,
+    );
   const meant = suggest(
     wanted,
     machines.map(({ name }) => name),

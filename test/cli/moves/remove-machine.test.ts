@@ -18,6 +18,10 @@ test("a machine is found by its name, or by any of its brokers", () => {
   assert.throws(() => findMachine(brokers, "3"), /no machine "3".*quire cluster status/);
 });
 
+test("a machine does not seem removed while a further broker remains", () => {
+  assert.throws(() => findMachine(brokersOf(1, 1001, 1002), "2"), /machine m2 \(broker 1002\) still belongs/);
+});
+
 test("each broker is replaced by the one at its place, and a smaller machine's brokers take turns", () => {
   const brokers = brokersOf(2, 4, 1002, 1004, 2002);
   const old = findMachine(brokers, "2");
