@@ -40,14 +40,21 @@ export const RABBITMQ_ROWS: readonly Difference<CrossingStep>[] = [
   },
   {
     area: "`amq.topic`: UNSUBSCRIBE",
-    inQuire: "A resumed session knows its filter with a dot. RabbitMQ removes it too, but answers 0x11.",
+    inQuire: "A resumed session knows its filter with a dot or `*`. RabbitMQ removes it too, but answers 0x11.",
     reason: "The subscription exists.",
     covers: ({ step, field, original, quire }) =>
       field === "packets.granted" &&
       original === 0x11 &&
       quire === 0 &&
       step.kind === "unsubscribe" &&
-      step.filter.includes("."),
+      /[.*]/.test(step.filter),
+  },
+  {
+    area: "`amq.topic`: UNSUBSCRIBE",
+    inQuire: "Removing the filter `a.b` leaves `a/b` in effect.",
+    reason: "RabbitMQ has one binding for both, and stops the other subscription too.",
+    covers: (seen) => reaches(({ key }) => key.endsWith(".a.b"))(seen) && isDeepStrictEqual(seen.original, []),
+    diverges: true,
   },
   {
     area: "`amq.topic`: QoS",
