@@ -273,7 +273,8 @@ test("the limit of the rate counts across workers and partitions", async (t) => 
     numbers(3).map(() => topic.work(GROUP, () => {}, { concurrency: 10, limits: { rate: 40 } })),
   );
   await untilQueue(queue, ({ totals }) => totals.done === 60);
-  assert.ok(cluster.clock.now() - startMs >= 1_400, `60 jobs took ${cluster.clock.now() - startMs} ms`);
+  // One job and a tenth of a second's worth can start at once. The other 55 are 25 ms apart.
+  assert.ok(cluster.clock.now() - startMs >= 55 * 25, `60 jobs took ${cluster.clock.now() - startMs} ms`);
   await Promise.all(workers.map((worker) => worker.close()));
 });
 

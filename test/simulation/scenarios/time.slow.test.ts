@@ -90,6 +90,8 @@ test("a schedule that is set while the brokers do not know the time does not beg
     scenario.brokers
       .find((broker) => broker !== scenario.controller)
       ?.machine.adjustWallClock(scenario.controller === scenario.brokers[0] ? 0 : -9 * DAY_MS);
+    // A corrected clock counts as wrong until its last three readings are right, and two wrong ones are a majority.
+    await scenario.sleep(40 * SECOND_MS);
 
     const isSet = topic.schedule("tick", 0, { everyMs: SECOND_MS });
     await scenario.sleep(3 * SECOND_MS);
