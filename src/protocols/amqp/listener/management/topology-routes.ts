@@ -296,7 +296,7 @@ const BINDING_ORDER = ["vhost", "source", "destination", "routingKey", "destinat
 
 function compareBindings(a: BindingSpec, b: BindingSpec): number {
   const field = BINDING_ORDER.find((each) => a[each] !== b[each]);
-  if (field === undefined) return 0;
+  if (field === undefined) return Math.sign(a.arguments.length) - Math.sign(b.arguments.length);
   return a[field] < b[field] ? -1 : 1;
 }
 

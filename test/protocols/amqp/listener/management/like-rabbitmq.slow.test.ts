@@ -46,6 +46,8 @@ test("bindings are sorted, a plus in a key also finds a space, and amq.default i
   assert.deepEqual(await keys(), ["a%20b", "a%2Bb", "c%20d", "z"]);
   for (const key of ["a+b", "c+d"]) await api(`DELETE ${between}/${encodeURIComponent(key)}`);
   assert.deepEqual(await keys(), ["a%20b", "z"]);
+  for (const body of [{ arguments: { h: 1 } }, {}]) await api(`POST ${between}`, body);
+  assert.equal((await keys())[0], "~", "a binding without arguments comes before one with the same key");
   const refused = await api(`POST bindings/${vhost}/e/amq.topic/e/amq.default`);
   assert.deepEqual([refused.status, refused.json.error], [401, "not_authorised"]);
   assert.equal(refused.challenge, 'Basic realm="Quire"');
