@@ -10,17 +10,19 @@ import { HOLDINGS_ARGUMENTS } from "./holdings.js";
 import { createFolder } from "./programs.js";
 import type { Meter, Setup } from "./scenario.js";
 
-const BROKERS = 3;
+export const BROKERS = 3;
 const TIMEOUT_MS = 120_000;
 
 type ClusterOptions = Pick<LocalClusterOptions, "http" | "listenerPortBases" | "flags" | "flagsOf"> &
   Pick<ConnectOptions, "tls"> & {
     /** Whether the probes also report `Holdings`. */
     readonly withHoldings?: boolean;
+    /** Default: `BROKERS`. */
+    readonly brokers?: number;
   };
 
 /**
- * Three brokers and a client of the side's build. Only a cluster that must end before its side needs to be disposed.
+ * Brokers and a client of the side's build. Only a cluster that must end before its side needs to be disposed.
  */
 export interface Cluster extends AsyncDisposable {
   readonly local: LocalCluster;
@@ -36,7 +38,7 @@ export interface Cluster extends AsyncDisposable {
 
 export async function startCluster(
   { build, fsync }: Pick<Setup, "build" | "fsync">,
-  { tls, withHoldings = false, ...options }: ClusterOptions = {},
+  { tls, withHoldings = false, brokers = BROKERS, ...options }: ClusterOptions = {},
 ): Promise<Cluster> {
   const { connect, bytes } = (await import(build.client)) as Client;
   const folder = createFolder("cluster");
@@ -44,7 +46,7 @@ export async function startCluster(
   const local = await LocalCluster.start({
     ...options,
     folder,
-    brokers: BROKERS,
+    brokers,
     program: build.program,
     node: build.node,
     nodeArguments: [...probeArguments(probes), ...(withHoldings ? HOLDINGS_ARGUMENTS : [])],

@@ -9,6 +9,7 @@ import { ExitCode } from "../../src/cli/command-line/exit-codes.js";
 import { interruption } from "../../src/cli/command-line/signals.js";
 import { print, printMessage } from "../../src/cli/output/print.js";
 import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.js";
+import { BROKERS } from "../bench/cluster.js";
 import { describeMachine } from "../bench/manual-table.js";
 import { formatNumber } from "../bench/rounds.js";
 import { formatCosts } from "./costs.js";
@@ -25,16 +26,18 @@ function nameAndSize(argument: string | number): [name: string, size: number | u
 const args = await yargs(hideBin(process.argv))
   .locale("en")
   .usage(
-    "npm run limits -- [NAME[=SIZE]…] [options]\n\nTries limits on three real brokers, in use and through a restart. " +
+    "npm run limits -- [NAME[=SIZE]…] [options]\n\nTries limits on real brokers, in use and through a restart. " +
       `Without a name, tries all:\n${[...TRIALS.keys()].join(", ")}`,
   )
   .options({
     share: { type: "number", requiresArg: true, default: 0.1, describe: "The share of each limit to try" },
     minutes: { type: "number", requiresArg: true, default: 20, describe: "The time after which one size has failed" },
+    brokers: { type: "number", requiresArg: true, default: BROKERS, describe: "The number of brokers" },
     together: { type: "boolean", default: false, describe: "Try all in one cluster" },
     smoke: { type: "boolean", default: false, describe: "Try a few objects of each kind in one cluster" },
   })
-  .check(({ _, share, minutes }) => {
+  .check(({ _, share, minutes, brokers }) => {
+    if (!Number.isInteger(brokers) || brokers < BROKERS) return `--brokers must be a whole number from ${BROKERS} on`;
     for (const [name, size] of _.map(nameAndSize)) {
       if (!TRIALS.has(name)) return `There is no limit ${name}`;
       if (size !== undefined && !(Number.isInteger(size) && size > 0))
@@ -73,7 +76,7 @@ async function tryOnNewCluster(title: string, counts: ReadonlyMap<string, number
     void end();
   }, args.minutes * 60_000);
   try {
-    return await worker.call("run", counts);
+    return await worker.call("run", counts, args.brokers);
   } catch (thrown) {
     if (signal.aborted) return undefined;
     process.exitCode = ExitCode.failed;

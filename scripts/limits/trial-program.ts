@@ -14,7 +14,7 @@ const PAUSE_MS = 100;
 
 export interface TrialCalls {
   /** Runs the trials together, each with its number of objects. */
-  run(counts: ReadonlyMap<string, number>): Promise<ClusterCosts>;
+  run(counts: ReadonlyMap<string, number>, brokers: number): Promise<ClusterCosts>;
   exit(): never;
 }
 
@@ -48,11 +48,12 @@ async function diskBytesOf({ local, dataFolder }: Cluster): Promise<number> {
   return sumOf(sizes, ({ bytes }) => bytes);
 }
 
-async function run(counts: ReadonlyMap<string, number>): Promise<ClusterCosts> {
+async function run(counts: ReadonlyMap<string, number>, brokers: number): Promise<ClusterCosts> {
   const trials = [...TRIALS].filter(([name]) => counts.has(name));
   const cluster = await startCluster(
     { build: buildIn(ROOT), fsync: true },
     {
+      brokers,
       withHoldings: true,
       listenerPortBases: { kafka: "free", amqp: "free", mqtt: "free", rocketmq: "free" },
       flags: [...new Set(trials.flatMap(([, { flags = [] }]) => flags))],
@@ -64,7 +65,7 @@ async function run(counts: ReadonlyMap<string, number>): Promise<ClusterCosts> {
     return { name, costs: noCosts(count), ...trial.populate(cluster, count) };
   });
   const shared = noCosts(sumOf([...counts.values()], (count) => count));
-  const complete = () => untilComplete(quire, { brokers: local.brokers.length });
+  const complete = () => untilComplete(quire, { brokers });
   const [empty, emptyDiskBytes] = [await measure(cluster, async () => {}), await diskBytesOf(cluster)];
   let last = empty;
   /** Returns the memory that the step has added. */
