@@ -25,6 +25,7 @@ const UNNOTICED: Readonly<Record<string, string>> = {
       ]),
     ),
   ),
+  "parking.idleMs": "it belongs to parking.openReplicasMax",
   "rocketmq.vipChannel": "it is off",
   sharePorts: "it is off, unless processes has the new value auto",
   shareQuotas: "it is off, unless processes has the new value auto",

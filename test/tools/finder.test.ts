@@ -46,7 +46,7 @@ test("a listed difference is counted and fails nothing, but a row for another fi
   const lines: string[] = [];
   const listed = counters([{ ...ROW, covers: ({ field }) => field === "count" }]);
   await findDifferences(listed, { ...SEARCH, print: (line) => lines.push(line) });
-  assert.match(lines.join("\n"), /20 sequences with 1200 steps.*\n +[1-9]\d* Counts: A count of 2 stays/);
+  assert.match(lines.join("\n"), /20 sequences with 1200 steps.*\n +[1-9]\d* +Counts: A count of 2 stays/);
   await assert.rejects(findDifferences(counters([{ ...ROW, covers: ({ field }) => field === "size" }]), SEARCH));
 });
 

@@ -208,7 +208,7 @@ export const SKIPPED_MESSAGE_ROW: Row = {
     field === "releases" &&
     isDeepStrictEqual(
       original,
-      (quire as string[]).filter((release) => !release.endsWith(" unknown")),
+      ((quire ?? []) as string[]).filter((release) => !release.endsWith(" unknown")),
     ),
 };
 

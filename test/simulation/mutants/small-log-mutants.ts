@@ -31,7 +31,7 @@ export const smallLogMutants: readonly Mutant[] = [
     SMALL_TESTS,
     mutant(
       "rule 11: a move is repeated after a failed write of the database",
-      [SMALL, "await this.#saved;", ""],
+      [SMALL, "await this.#saved;\n        await logsFolder.change(", "await logsFolder.change("],
       [SMALL, "return this.#move ?? this.#saved;", ";"],
     ),
   ),
@@ -87,8 +87,8 @@ export const smallLogMutants: readonly Mutant[] = [
     SMALL_TESTS,
     mutant("the files of an interrupted move count instead of the small log", [
       SMALL_LOGS,
-      "this.#add(key, imageOfPages(pages));",
-      'if (!(await this.#files.list(this.#path + "/" + key))) this.#add(key, imageOfPages(pages));',
+      "const pages = (await this.#store.logPages(key)).get(key);",
+      "const pages = (await this.#files.list(this.#pathOf(key))) ? undefined : (await this.#store.logPages(key)).get(key);",
     ]),
   ),
   leftTo(
