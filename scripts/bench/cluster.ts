@@ -17,7 +17,7 @@ type ClusterOptions = Pick<LocalClusterOptions, "http" | "listenerPortBases" | "
   Pick<ConnectOptions, "tls"> & {
     /** Whether the probes also report `Holdings`. */
     readonly withHoldings?: boolean;
-    /** Default: `BROKERS`. */
+    /** Those beyond the founders, `BROKERS`, join the cluster. */
     readonly brokers?: number;
   };
 
@@ -46,7 +46,7 @@ export async function startCluster(
   const local = await LocalCluster.start({
     ...options,
     folder,
-    brokers,
+    brokers: BROKERS,
     program: build.program,
     node: build.node,
     nodeArguments: [...probeArguments(probes), ...(withHoldings ? HOLDINGS_ARGUMENTS : [])],
@@ -56,6 +56,7 @@ export async function startCluster(
     for (const broker of local.brokers) broker.signal("SIGKILL");
   };
   process.once("exit", kill);
+  while (local.brokers.length < brokers) await local.join();
   const quire = await connect({
     brokers: local.addresses,
     connectTimeoutMs: TIMEOUT_MS,

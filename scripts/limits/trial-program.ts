@@ -66,6 +66,7 @@ async function run(counts: ReadonlyMap<string, number>, brokers: number): Promis
   });
   const shared = noCosts(sumOf([...counts.values()], (count) => count));
   const complete = () => untilComplete(quire, { brokers });
+  await complete();
   const [empty, emptyDiskBytes] = [await measure(cluster, async () => {}), await diskBytesOf(cluster)];
   let last = empty;
   /** Returns the memory that the step has added. */
