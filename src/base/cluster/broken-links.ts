@@ -31,7 +31,8 @@ export function connectivityOf(reports: ReadonlyMap<number, Links>): Connectivit
   const running = new Set(reports.keys());
   for (const { connectedNodeIds, oneWayNodeIds } of reports.values())
     for (const nodeId of [...connectedNodeIds, ...oneWayNodeIds]) running.add(nodeId);
-  const lacks = (from: number, to: number): boolean => reports.get(from)?.connectedNodeIds.includes(to) === false;
+  const connected = new Map([...reports].map(([nodeId, links]) => [nodeId, new Set(links.connectedNodeIds)]));
+  const lacks = (from: number, to: number): boolean => connected.get(from)?.has(to) === false;
   const onlyDials = (from: number, to: number): boolean => reports.get(from)?.oneWayNodeIds.includes(to) === true;
   const sorted = [...running].sort((a, b) => a - b);
   const brokenLinks: BrokenLink[] = [];
@@ -69,10 +70,15 @@ export function linkProblems(links: readonly BrokenLink[], peerAddressOf: (nodeI
   return problems;
 }
 
-function commonestBroker(links: readonly BrokenLink[]): number {
+/** Returns the number of links of each broker that has one, by node id. */
+export function countByBroker(links: readonly BrokenLink[]): Map<number, number> {
   const counts = new Map<number, number>();
-  for (const nodeId of links.flatMap(({ nodeIds }) => nodeIds)) counts.set(nodeId, (counts.get(nodeId) ?? 0) + 1);
-  return [...counts].reduce((most, other) => (other[1] > most[1] ? other : most))[0];
+  for (const { nodeIds } of links) for (const nodeId of nodeIds) counts.set(nodeId, (counts.get(nodeId) ?? 0) + 1);
+  return counts;
+}
+
+function commonestBroker(links: readonly BrokenLink[]): number {
+  return [...countByBroker(links)].reduce((most, other) => (other[1] > most[1] ? other : most))[0];
 }
 
 function linkProblem(

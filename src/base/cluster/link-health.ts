@@ -1,4 +1,4 @@
-import { connectivityOf, type Links } from "./broken-links.js";
+import { connectivityOf, countByBroker, type Links } from "./broken-links.js";
 
 /**
  * How well a broker reaches the other brokers that run. The position in this list, counted from 1, is the number in
@@ -29,10 +29,9 @@ export function judgeLinks(self: number, connected: ReadonlyMap<number, readonly
   const reports = new Map<number, Links>();
   for (const [nodeId, connectedNodeIds] of connected) reports.set(nodeId, { connectedNodeIds, oneWayNodeIds: [] });
   const { brokenLinks } = connectivityOf(reports);
-  const otherEndsOf = (nodeId: number): number[] =>
-    brokenLinks.flatMap(({ nodeIds: [low, high] }) => (low === nodeId ? high : high === nodeId ? low : []));
-  const ends = otherEndsOf(self);
-  const fewest = Math.min(...ends.map((end) => otherEndsOf(end).length));
+  const ends = brokenLinks.flatMap(({ nodeIds: [low, high] }) => (low === self ? high : high === self ? low : []));
+  const counts = countByBroker(brokenLinks);
+  const fewest = Math.min(...ends.map((end) => counts.get(end) ?? 0));
   if (fewest > ends.length) return "intact";
   return fewest === ends.length ? "partial" : "isolated";
 }

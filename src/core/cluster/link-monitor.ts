@@ -23,6 +23,11 @@ const BREAK_TIMEOUTS = 1.5;
  */
 const MEND_TIMEOUTS = { min: 5, factor: 4, max: 120 } as const;
 const RELAPSE_TIMEOUTS = 60;
+/**
+ * A judgement visits every pair of brokers, and every pair causes a report when a cluster starts. So a review is
+ * followed by a pause of 1 ms for this many pairs, which is none below ten brokers, and at most a share of a timeout.
+ */
+const PAUSE = { pairsPerMs: 100, timeoutsMax: 0.25 } as const;
 
 /** Compares this broker's links with those of the brokers that it reaches, and announces its `LinkHealth`. */
 export class LinkMonitor {
@@ -38,6 +43,9 @@ export class LinkMonitor {
   #mendTimeouts: number = MEND_TIMEOUTS.min;
   #mendedMs = Number.NEGATIVE_INFINITY;
   #settling: Timer | undefined;
+  #pause: Timer | undefined;
+  #isReviewDue = false;
+  #isAnnouncementDue = false;
   #unwatch: (() => void) | undefined;
 
   constructor(options: LinkMonitorOptions) {
@@ -53,6 +61,7 @@ export class LinkMonitor {
     this.#unwatch?.();
     this.#unwatch = undefined;
     this.#settling?.cancel();
+    this.#pause?.cancel();
   }
 
   /** Takes the report of another broker. Undefined when its stream has closed. */
@@ -60,7 +69,7 @@ export class LinkMonitor {
     if (report === undefined) this.#reported.delete(from);
     else this.#reported.set(from, report.connectedNodeIds);
     this.#options.view.onLinkHealth(from, report?.health ?? "intact");
-    if (this.#unwatch !== undefined) this.#judge();
+    if (this.#unwatch !== undefined) this.#review();
   }
 
   #viewChanged(): void {
@@ -73,8 +82,23 @@ export class LinkMonitor {
     if (!haveLinksChanged && lacksBroker === this.#lacksBroker) return;
     this.#connected = connected;
     this.#lacksBroker = lacksBroker;
-    if (haveLinksChanged) this.#announce();
+    this.#isAnnouncementDue ||= haveLinksChanged;
+    this.#review();
+  }
+
+  /** Announces changed links and judges them, now or at the end of the pause. */
+  #review(): void {
+    this.#isReviewDue = this.#pause !== undefined;
+    if (this.#isReviewDue) return;
+    if (this.#isAnnouncementDue) this.#announce();
     this.#judge();
+    const { view, clock, electionTimeoutMs } = this.#options;
+    const pauseMs = Math.floor(view.brokers().length ** 2 / PAUSE.pairsPerMs);
+    if (pauseMs === 0) return;
+    this.#pause = clock.after(Math.min(pauseMs, PAUSE.timeoutsMax * electionTimeoutMs), () => {
+      this.#pause = undefined;
+      if (this.#isReviewDue) this.#review();
+    });
   }
 
   #judge(): void {
@@ -121,6 +145,7 @@ export class LinkMonitor {
 
   #announce(): void {
     const { view, announce } = this.#options;
+    this.#isAnnouncementDue = false;
     announce({ connectedNodeIds: this.#connected, health: view.linkHealthOf(view.self) });
   }
 }
