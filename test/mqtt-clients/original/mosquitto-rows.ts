@@ -206,9 +206,10 @@ export const SKIPPED_MESSAGE_ROW: Row = {
   reason: "Another broker cannot know whether the client holds the packet id.",
   covers: ({ field, original, quire }) =>
     field === "releases" &&
+    Array.isArray(quire) &&
     isDeepStrictEqual(
       original,
-      ((quire ?? []) as string[]).filter((release) => !release.endsWith(" unknown")),
+      quire.filter((release: string) => !release.endsWith(" unknown")),
     ),
 };
 
