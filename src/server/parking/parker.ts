@@ -18,6 +18,7 @@ import type { Parking } from "../../core/replica/replica-ports.js";
 import { brokersOnly } from "../routing/needs.js";
 import type { AskBroker } from "../routing/peers/peer-call.js";
 import type { GroupLags } from "../statistics/group-lags.js";
+import { Comebacks } from "./comebacks.js";
 import { basisOf } from "./parking-basis.js";
 import { LEAD_MS, type ParkingParts } from "./parking-parts.js";
 
@@ -43,6 +44,10 @@ const SUMMARY_BYTES_MAX = 8_192;
 const LONG_IDLE_TIMES = 100;
 /** A partition that could not be parked is left alone for this many idle times. */
 const RETRY_IDLE_TIMES = 10;
+/** A partition that is needed again within this many idle times is cheaper open than parked. */
+const COMEBACK_IDLE_TIMES = 20;
+/** Such partitions stay open until the broker has this many times `openReplicasMax`. */
+const COMEBACK_FACTOR = 10;
 
 /**
  * Parks the partitions that this broker leads, beginning with those that have been idle for longest, while it has too
@@ -52,6 +57,7 @@ export class Parker {
   readonly #options: ParkerOptions;
   readonly #askToPark: AskBroker<{ readonly proposals: readonly Proposal[] }, readonly ReplicaSetId[]>;
   readonly #retryMs = new WeakMap<LocalReplica, number>();
+  readonly #comebacks = new Comebacks();
   readonly #parkings: Counter;
   #timer: Timer | undefined;
   #state: "new" | "running" | "stopped" = "new";
@@ -100,19 +106,24 @@ export class Parker {
   async #round(): Promise<void> {
     const { replicas, lane, clock, settings } = this.#options;
     if (!this.#mayPark()) return;
+    this.#comebacks.forgetBefore(clock.monotonicMs() - COMEBACK_IDLE_TIMES * settings.idleMs);
     let led = 0;
     const idle: LocalReplica[] = [];
     await lane.each([...replicas.all()], (replica) => {
       if (!replica.serving || replica.replicaSetId === METADATA_REPLICA_SET) return;
       led += 1;
+      this.#comebacks.noteOpen(replica);
       if (this.#isIdle(replica) && !this.#isLeftAlone(replica)) idle.push(replica);
     });
     // The leaders on other brokers remove their share of the excess.
-    const share = Math.ceil((this.#excess * led) / Math.max(1, replicas.size - 1));
+    const shareOf = (excess: number): number => Math.ceil((excess * led) / Math.max(1, replicas.size - 1));
+    const share = shareOf(this.#excess);
+    const forcedShare = shareOf(this.#excess - (COMEBACK_FACTOR - 1) * settings.openReplicasMax);
+    const cameBack = (replica: LocalReplica): boolean => this.#comebacks.has(replica);
     const longAgoMs = clock.monotonicMs() - LONG_IDLE_TIMES * settings.idleMs;
     const chosen = idle
-      .sort((a, b) => a.usedMs - b.usedMs)
-      .filter(({ usedMs }, at) => at < share || usedMs < longAgoMs);
+      .sort((a, b) => Number(cameBack(a)) - Number(cameBack(b)) || a.usedMs - b.usedMs)
+      .filter((replica, at) => at < (cameBack(replica) ? forcedShare : share) || replica.usedMs < longAgoMs);
     while (chosen.length > 0 && this.#mayPark()) await this.#parkAll(chosen.splice(0, PARTITIONS_PER_REQUEST));
   }
 
@@ -158,7 +169,11 @@ export class Parker {
     // If the leader stays, its next message opens the followers again.
     const closing = planned.map(({ leader, parking }) => {
       const isSame = this.#idleUntilMs(leader) >= (parking.dueMs ?? Number.POSITIVE_INFINITY);
-      return isSame && !refused.has(leader.replicaSetId) ? this.#park(leader, parking) : undefined;
+      const closed = isSame && !refused.has(leader.replicaSetId) ? this.#park(leader, parking) : undefined;
+      // The first record of a new partition says nothing about the next one.
+      if (closed !== undefined && parking.endOffset > 0)
+        this.#comebacks.noteParked(leader.replicaSetId, clock.monotonicMs());
+      return closed;
     });
     await Promise.all(closing);
   }

@@ -4,7 +4,7 @@ import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
 import type { CreateTopicOptions, Topic } from "../../../src/client/index.js";
 import { storedEntriesOf } from "../checkers/stored-files.js";
 import type { SimBroker } from "../run/sim-broker.js";
-import { GROUP, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import { assertBetween, GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 
 const MINUTE_MS = 60 * SECOND_MS;
 const FLAGS = { "parking-open-replicas-max": "0", "parking-idle-ms": "1000" };
@@ -81,6 +81,26 @@ test("above the limit, the partition that was used last stays open until it has 
     { partitions: 12 },
     { "parking-open-replicas-max": "6" },
   ));
+
+test("partitions that are used every few seconds stay open, up to ten times the limit, until they are idle for long", async () => {
+  for (const [partitions, openMin, openMax] of [
+    [24, 24, 24],
+    [60, 27, 30],
+  ] as const)
+    await parking(
+      async (scenario, { topic }) => {
+        const countOpen = (): number => (scenario.brokers[0]?.replicas?.size ?? 0) - 1;
+        for (const round of numbers(4)) {
+          await Promise.all(numbers(partitions).map((partition) => topic.send(round, { partition })));
+          await scenario.sleep(5 * SECOND_MS);
+        }
+        assertBetween(countOpen(), openMin, openMax);
+        await scenario.until(() => countOpen() === 0, 2 * MINUTE_MS);
+      },
+      { partitions },
+      { "parking-open-replicas-max": "3" },
+    );
+});
 
 test("after all brokers are killed, a parked partition stays closed, counts as healthy, and serves", () =>
   parking(async (scenario, client) => {
