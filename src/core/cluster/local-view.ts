@@ -11,6 +11,7 @@ import { DiskHealths } from "./disk-healths.js";
 import type { GroupInfo, GroupsView } from "./group-info.js";
 import { isAvoided } from "./is-avoided.js";
 import { LeaderTable } from "./leader-table.js";
+import { LinkTable } from "./link-table.js";
 import { LocalAccess } from "./local-access.js";
 import type { StoredBroker } from "./metadata/brokers.js";
 import type { MetadataChange } from "./metadata/metadata-change.js";
@@ -45,13 +46,6 @@ const STRANDED_AFTER_MS = 10_000;
 
 type MetadataReplica = Pick<Replica, "current"> & Partial<Pick<Replica, "failure">>;
 
-interface Link {
-  readonly incarnation: string;
-  /** The newest feature level that the broker supports. */
-  readonly featureLevel: number;
-  readonly sinceMs: number;
-}
-
 /**
  * This broker's view of the cluster. Topics and brokers come from the metadata that this broker has applied. Leaders
  * come from the announcements of other brokers and from this broker's own replicas. Another broker counts as alive
@@ -68,11 +62,9 @@ export class LocalView implements ClusterView, GroupsView {
   readonly #failsFast: boolean;
   readonly #ownLevel: number;
   readonly #leaders = new LeaderTable();
-  readonly #links = new Map<NodeId, Link>();
+  readonly #links: LinkTable;
   readonly #disks = new DiskHealths();
   readonly #linkHealths = new Map<NodeId, LinkHealth>();
-  /** When the last link to each broker went down, on the monotonic clock, and whether it went down by silence. */
-  readonly #unlinked = new Map<NodeId, { readonly sinceMs: number; readonly isSilent: boolean }>();
   readonly #misplaced = new Set<ReplicaSetId>();
   readonly #watchers: ViewWatchers;
   readonly #metadataWatchers = new Set<(change: MetadataChange) => void>();
@@ -101,6 +93,7 @@ export class LocalView implements ClusterView, GroupsView {
     this.#incarnation = incarnation;
     this.#machine = machine;
     this.#clock = clock;
+    this.#links = new LinkTable(clock);
     this.#watchers = new ViewWatchers(clock);
     this.access = new LocalAccess(machine);
     machine.watch((change) => this.#metadataChanged(change));
@@ -145,7 +138,7 @@ export class LocalView implements ClusterView, GroupsView {
     if (this.linkHealthOf(this.self) === "isolated" || this.#hasLostMetadata()) return true;
     if (this.controller !== undefined) return false;
     const isLongSilent = ({ nodeId }: BrokerInfo): boolean =>
-      this.#unlinked.get(nodeId)?.isSilent === true && (this.downForMs(nodeId) ?? 0) >= STRANDED_AFTER_MS;
+      this.#links.hasEndedInSilence(nodeId) && (this.downForMs(nodeId) ?? 0) >= STRANDED_AFTER_MS;
     return 2 * this.brokers().filter(isLongSilent).length > this.brokers().length;
   }
 
@@ -191,7 +184,7 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   isAlive(nodeId: NodeId): boolean {
-    return nodeId === this.self || this.#links.has(nodeId);
+    return nodeId === this.self || this.#links.get(nodeId) !== undefined;
   }
 
   diskHealthOf(nodeId: NodeId): DiskHealth {
@@ -216,15 +209,12 @@ export class LocalView implements ClusterView, GroupsView {
    * itself.
    */
   aliveForMs(nodeId: NodeId): number | undefined {
-    if (nodeId === this.self) return Number.POSITIVE_INFINITY;
-    const link = this.#links.get(nodeId);
-    return link && this.#clock.monotonicMs() - link.sinceMs;
+    return nodeId === this.self ? Number.POSITIVE_INFINITY : this.#links.upForMs(nodeId);
   }
 
   /** Returns the time since the link to a broker went down; undefined while it is up, or if it has never been up. */
   downForMs(nodeId: NodeId): number | undefined {
-    const sinceMs = this.isAlive(nodeId) ? undefined : this.#unlinked.get(nodeId)?.sinceMs;
-    return sinceMs === undefined ? undefined : this.#clock.monotonicMs() - sinceMs;
+    return this.isAlive(nodeId) ? undefined : this.#links.endedAgoMs(nodeId);
   }
 
   topics(): readonly StoredTopic[] {
@@ -384,14 +374,12 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   onPeerUp(nodeId: NodeId, incarnation: string, featureLevel: number): void {
-    this.#links.set(nodeId, { incarnation, featureLevel, sinceMs: this.#clock.monotonicMs() });
+    this.#links.up(nodeId, incarnation, featureLevel);
     this.#linkChanged(nodeId);
   }
 
   onPeerDown(nodeId: NodeId, why: "closed" | "silent" = "closed"): void {
-    if (!this.#links.delete(nodeId)) return;
-    this.#unlinked.set(nodeId, { sinceMs: this.#clock.monotonicMs(), isSilent: why === "silent" });
-    this.#linkChanged(nodeId);
+    if (this.#links.down(nodeId, why)) this.#linkChanged(nodeId);
   }
 
   /** Sets the health of the disk of this broker or of another one. */

@@ -43,9 +43,10 @@ interface SharedUseParts extends Sharing {
 }
 
 /**
- * Makes quotas count once for a machine. Each broker reports its use, and charges the use of the others to its own
- * accounts. A client therefore gets its whole quota through one broker, and no more through many. What it takes between
- * two reports becomes a debt on all brokers. No call waits for another broker.
+ * Makes quotas count once for a machine. Each of its brokers regularly reports what clients have used, and subtracts
+ * the reports of the others from its own quotas. A client can thus use its whole quota on one broker, and gains nothing
+ * by connecting to several. If it exceeds the quota between two reports, each broker delays it until the excess is paid
+ * back. No call waits for another broker.
  */
 export class SharedUse {
   readonly #parts: SharedUseParts;
