@@ -36,11 +36,13 @@ export const ACCESS_TRIALS: Trials = {
     flags,
     populate(cluster, count) {
       const { security } = cluster.quire;
+      const add = (at: number) => security.createUser(`user-${at}`, { roles: ["writers"] });
       return {
+        add,
         async create() {
           await cluster.quire.topic("of-users").create({ partitions: 1 });
           await security.changeRules({ add: [mayWrite("role:writers", "of-users")] });
-          await forEachNumber(count, AT_ONCE, (at) => security.createUser(`user-${at}`, { roles: ["writers"] }));
+          await forEachNumber(count, AT_ONCE, add);
         },
         async use() {
           assert.equal((await security.users({ prefix: "user-" })).length, count);
@@ -57,6 +59,7 @@ export const ACCESS_TRIALS: Trials = {
       const { security } = cluster.quire;
       const { rulesPerRequest } = accessLimits;
       return {
+        add: (at) => security.changeRules({ add: [mayWrite(`user:ruled-${at}`, "of-rules")] }),
         async create() {
           await cluster.quire.topic("of-rules").create({ partitions: 1 });
           await forSamples(count, (at) => security.createUser(`ruled-${at}`));
@@ -78,14 +81,14 @@ export const ACCESS_TRIALS: Trials = {
     flags,
     populate(cluster, count) {
       const { security } = cluster.quire;
+      const add = (at: number) => security.setQuota({ user: `limited-${at}`, recordsInPerSecond: 100 });
       return {
+        add,
         async create() {
           await cluster.quire.topic("of-quotas").create({ partitions: 1 });
           await security.changeRules({ add: [mayWrite("role:limited", "of-quotas")] });
           await forSamples(count, (at) => security.createUser(`limited-${at}`, { roles: ["limited"] }));
-          await forEachNumber(count, AT_ONCE, (at) =>
-            security.setQuota({ user: `limited-${at}`, recordsInPerSecond: 100 }),
-          );
+          await forEachNumber(count, AT_ONCE, add);
         },
         async use() {
           assert.equal((await security.quotas()).length, count);

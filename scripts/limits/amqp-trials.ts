@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { type ConfirmChannel, connect } from "amqplib";
-import { queueLimits } from "../../src/base/limits.js";
+import { type ChannelModel, type ConfirmChannel, connect } from "amqplib";
+import { limits, queueLimits } from "../../src/base/limits.js";
 import { amqpLimits, temporaryLimits } from "../../src/protocols/amqp/model/amqp-limits.js";
 import type { Cluster } from "../bench/cluster.js";
 import { BODY, QUORUM } from "../bench/loads/amqp-channels.js";
@@ -9,7 +9,8 @@ import { AT_ONCE, type Trials } from "./trial.js";
 
 const CONFIRMS_EVERY = 1_000;
 const BOUND_QUEUES = 100;
-const CONNECTIONS = 10_000;
+/** The exchanges that each virtual host begins with count for the limit. */
+const BUILT_IN_EXCHANGES_MAX = 10;
 const CONSUMERS_PER_QUEUE = 1_000;
 const UNACKNOWLEDGED_PER_CONSUMER = 50_000;
 
@@ -56,11 +57,17 @@ function countDown(count: number) {
   return { all, onMessage: (): void => (--left === 0 ? done() : undefined) };
 }
 
+function declarePolicy({ quire }: Cluster, number: number): Promise<unknown> {
+  const definition = { "max-length": 1, overflow: "reject-publish" };
+  return quire.amqp().declare("policy", { name: `policy-${number}`, pattern: `^short-${number}$`, definition });
+}
+
 export const AMQP_TRIALS: Trials = {
   "amqp-queues": {
     limit: amqpLimits.storedQueues,
     populate: (cluster, count) => ({
       create: () => onChannels(cluster, count, (channel, at) => channel.assertQueue(`queue-${at}`, QUORUM)),
+      add: async (at) => (await openChannel(cluster)).assertQueue(`queue-${at}`, QUORUM),
       // One message stays in each queue, so that the second round gets the one from before the restart.
       use: (round) =>
         onChannels(cluster, count, async (channel, at) => {
@@ -76,12 +83,13 @@ export const AMQP_TRIALS: Trials = {
     limit: amqpLimits.storedBindings,
     populate(cluster, count) {
       const queues = Math.min(BOUND_QUEUES, Math.ceil(count / 10));
+      const bind = (channel: ConfirmChannel, at: number) =>
+        channel.bindQueue(`bound-${at % queues}`, "amq.topic", `key.${at}.*`);
       return {
+        add: async (at) => bind(await openChannel(cluster), at),
         async create() {
           await onChannels(cluster, queues, (channel, at) => channel.assertQueue(`bound-${at}`, QUORUM));
-          await onChannels(cluster, count, (channel, at) =>
-            channel.bindQueue(`bound-${at % queues}`, "amq.topic", `key.${at}.*`),
-          );
+          await onChannels(cluster, count, bind);
         },
         async use() {
           const channel = await openChannel(cluster);
@@ -96,7 +104,9 @@ export const AMQP_TRIALS: Trials = {
 
   "amqp-exchanges": {
     limit: amqpLimits.exchanges,
+    fullSize: amqpLimits.exchanges - BUILT_IN_EXCHANGES_MAX,
     populate: (cluster, count) => ({
+      add: async (at) => (await openChannel(cluster)).assertExchange(`exchange-${at}`, "fanout"),
       async create() {
         await (await openChannel(cluster)).assertQueue("exchanged", QUORUM);
         await onChannels(cluster, count, async (channel, at) => {
@@ -119,6 +129,7 @@ export const AMQP_TRIALS: Trials = {
       const forEachHost = (act: (name: string) => Promise<unknown>) =>
         forEachNumber(count - 1, AT_ONCE, (at) => act(`host-${at}`));
       return {
+        add: (at) => cluster.quire.amqp().declare("vhost", { name: `host-${at}` }),
         create: () => forEachHost((name) => cluster.quire.amqp().declare("vhost", { name })),
         use: (round) =>
           forEachHost(async (name) => {
@@ -135,10 +146,10 @@ export const AMQP_TRIALS: Trials = {
   "amqp-policies": {
     limit: amqpLimits.policies,
     populate: (cluster, count) => ({
+      add: (at) => declarePolicy(cluster, at),
       create: () =>
         onChannels(cluster, count, async (channel, at) => {
-          const definition = { "max-length": 1, overflow: "reject-publish" };
-          await cluster.quire.amqp().declare("policy", { name: `policy-${at}`, pattern: `^short-${at}$`, definition });
+          await declarePolicy(cluster, at);
           await channel.assertQueue(`short-${at}`, QUORUM);
         }),
       use: () =>
@@ -154,6 +165,7 @@ export const AMQP_TRIALS: Trials = {
     limit: temporaryLimits.queues,
     populate: (cluster, count) => ({
       create: async () => {},
+      add: async () => (await openChannel(cluster)).assertQueue("", { exclusive: true }),
       async use() {
         const { all, onMessage } = countDown(count);
         const subscribe = async (channel: ConfirmChannel): Promise<void> => {
@@ -172,6 +184,7 @@ export const AMQP_TRIALS: Trials = {
     limit: amqpLimits.consumersPerQueue,
     populate: (cluster, count) => ({
       create: async () => (await openChannel(cluster)).assertQueue("popular", QUORUM),
+      add: async () => (await openChannel(cluster)).consume("popular", () => {}),
       // Each consumer holds one message. The restart returns these, and the second round gets them again.
       async use(round) {
         const { all, onMessage } = countDown(count);
@@ -186,8 +199,10 @@ export const AMQP_TRIALS: Trials = {
   },
 
   "amqp-connections": {
-    limit: CONNECTIONS,
+    limit: limits.connectionsPerServer,
+    refusal: /Socket closed abruptly|ECONNRESET/,
     populate: (cluster, count) => ({
+      add: () => openChannel(cluster),
       create: async () => (await openChannel(cluster, 2)).assertQueue("connected", QUORUM),
       async use(round) {
         await forEachNumber(count, AT_ONCE, async () =>
@@ -200,16 +215,22 @@ export const AMQP_TRIALS: Trials = {
 
   "amqp-channels": {
     limit: amqpLimits.channels,
-    populate: (cluster, count) => ({
-      create: async () => (await openChannel(cluster)).assertQueue("channelled", QUORUM),
-      async use(round) {
-        const connection = await connectTo(cluster, 1);
-        await forEachNumber(count, AT_ONCE, async () =>
-          publishEach(await connection.createConfirmChannel(), 1, () => ["", "channelled"]),
-        );
-        assert.equal((await (await openChannel(cluster)).checkQueue("channelled")).messageCount, count * (round + 1));
-      },
-    }),
+    // The client keeps to the limit that the broker has offered.
+    refusal: /No channels left/,
+    populate(cluster, count) {
+      let connection: ChannelModel;
+      const add = async () => publishEach(await connection.createConfirmChannel(), 1, () => ["", "channelled"]);
+      return {
+        add,
+        create: async () => (await openChannel(cluster)).assertQueue("channelled", QUORUM),
+        async use(round) {
+          connection = await connectTo(cluster, 1);
+          await forEachNumber(count, AT_ONCE, add);
+          const { messageCount } = await (await openChannel(cluster)).checkQueue("channelled");
+          assert.equal(messageCount, count * (round + 1));
+        },
+      };
+    },
   },
 
   "amqp-connection-consumers": {
@@ -217,16 +238,28 @@ export const AMQP_TRIALS: Trials = {
     populate(cluster, count) {
       const queues = Math.ceil(count / CONSUMERS_PER_QUEUE);
       const queueOf = (at: number): string => `subscribed-${at % queues}`;
+      let connection: ChannelModel;
       return {
         create: () => onChannels(cluster, queues, (channel, at) => channel.assertQueue(queueOf(at), QUORUM)),
         async use(round) {
           const { all, onMessage } = countDown(count);
-          const channel = await openChannel(cluster);
-          await channel.prefetch(1);
-          await forEachNumber(count, AT_ONCE, (at) => channel.consume(queueOf(at), onMessage));
+          connection = await connectTo(cluster, 1);
+          await forEachNumber(queues, queues, async (queue) => {
+            const channel = await connection.createChannel();
+            await channel.prefetch(1);
+            for (let at = queue; at < count; at += queues) await channel.consume(queueOf(at), onMessage);
+          });
           if (round === 0) await publishEach(await openChannel(cluster), count, (at) => ["", queueOf(at)]);
           await all;
         },
+        // The refusal closes the connection, and the failed call does not say why.
+        add: (at) =>
+          new Promise((resolve, reject) => {
+            connection.once("error", reject);
+            connection
+              .createChannel()
+              .then((channel) => channel.consume(queueOf(at), () => {}).then(resolve, () => {}), reject);
+          }),
       };
     },
   },

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { kafkaGroupLimits, limits, queueLimits, transactionLimits } from "../../src/base/limits.js";
 import { KAFKA_GROUPS_PARTITIONS } from "../../src/base/topics/coordinator-topic.js";
-import { connect } from "../../src/client/index.js";
+import { connect, type SendOptions } from "../../src/client/index.js";
 import type { Cluster } from "../bench/cluster.js";
 import { forEachNumber } from "../bench/scenario.js";
 import { AT_ONCE, numbersBelow, samplesOf, type Trials } from "./trial.js";
@@ -10,6 +10,9 @@ import { AT_ONCE, numbersBelow, samplesOf, type Trials } from "./trial.js";
 const DAY_MS = 86_400_000;
 const SENDS_AT_ONCE = 500;
 const SCHEMA_VERSIONS = 1_000;
+const KAFKA_GROUPS = KAFKA_GROUPS_PARTITIONS * kafkaGroupLimits.groupsPerCoordinator;
+/** The partitions of Quire's own topics count for the limit of the cluster. */
+const OWN_PARTITIONS_MAX = 100;
 
 /** Spreads groups over as few topics as their limit allows. */
 function topicsFor({ quire }: Cluster, prefix: string, count: number, groupsPerTopic: number) {
@@ -35,15 +38,42 @@ async function handleOnce(
   await client.close();
 }
 
+/** A client waits for room in a full partition, for 30 s by default. */
+async function sendImpatiently({ local }: Cluster, topic: string, options: SendOptions): Promise<void> {
+  const client = await connect({ brokers: local.addresses, deliveryTimeoutMs: 2_000 });
+  await client
+    .topic(topic)
+    .send(0, options)
+    .finally(() => client.close());
+}
+
 export const CORE_TRIALS: Trials = {
+  replicas: {
+    limit: limits.replicasPerPartition,
+    countsBrokers: true,
+    populate({ quire, local }, count) {
+      const topic = quire.topic<number>("replicated");
+      return {
+        create: () => topic.create({ partitions: local.brokers.length, replicas: count }),
+        async use(round) {
+          for (const partition of numbersBelow(local.brokers.length))
+            assert.equal((await topic.send(round, { partition })).offset, round);
+        },
+        ...(count === limits.replicasPerPartition && { add: () => topic.update({ replicas: count + 1 }) }),
+      };
+    },
+  },
+
   topics: {
     limit: limits.partitionsPerCluster,
+    fullSize: limits.partitionsPerCluster - OWN_PARTITIONS_MAX,
     populate: ({ quire }, count) => ({
       create: () => forEachNumber(count, AT_ONCE, (at) => quire.topic(`topic-${at}`).create({ partitions: 1 })),
       use: (round) =>
         forEachNumber(count, SENDS_AT_ONCE, async (at) =>
           assert.equal((await quire.topic(`topic-${at}`).send(at)).offset, round),
         ),
+      add: (at) => quire.topic(`topic-${at}`).create({ partitions: 1 }),
     }),
   },
 
@@ -60,6 +90,7 @@ export const CORE_TRIALS: Trials = {
             read += Number(value === partition);
           assert.equal(read, count * (round + 1));
         },
+        add: (at) => topic.update({ partitions: at + 1 }),
       };
     },
   },
@@ -77,6 +108,14 @@ export const CORE_TRIALS: Trials = {
           let missing = count * (round + 1);
           for await (const _ of topic.read({ from: "earliest" })) if (--missing === 0) break;
         },
+        async add() {
+          const further = quire.topic<number>("transacted-too");
+          await further.create({ partitions: 1 });
+          await quire.transaction((tx) => {
+            tx.send(further, 0);
+            for (const partition of numbersBelow(count)) tx.send(topic, 0, { partition });
+          });
+        },
       };
     },
   },
@@ -84,14 +123,12 @@ export const CORE_TRIALS: Trials = {
   "consumer-groups": {
     limit: limits.groups,
     populate(cluster, count) {
-      const topics = topicsFor(cluster, "consumed", count, limits.groupsPerPartition);
+      const topics = topicsFor(cluster, "consumed", count + 1, limits.groupsPerPartition);
+      const add = (at: number) =>
+        cluster.quire.groups().reset(`group-${at}`, { topics: [topics.of(at).name], to: "earliest" });
       return {
-        async create() {
-          await topics.create();
-          await forEachNumber(count, AT_ONCE, (at) =>
-            cluster.quire.groups().reset(`group-${at}`, { topics: [topics.of(at).name], to: "earliest" }),
-          );
-        },
+        add,
+        create: () => topics.create().then(() => forEachNumber(count, AT_ONCE, add)),
         async use(round) {
           await topics.sendToAll(round);
           await forEachNumber(count, AT_ONCE, (at) =>
@@ -105,13 +142,14 @@ export const CORE_TRIALS: Trials = {
   "named-producers": {
     limit: limits.namedProducers,
     populate({ quire, local }, count) {
-      const sendWithEach = (): Promise<void> =>
-        forEachNumber(count, AT_ONCE, async (at) => {
-          const client = await connect({ brokers: local.addresses, producer: `producer-${at}` });
-          await client.topic("produced").send(at);
-          await client.close();
-        });
+      const add = async (at: number): Promise<void> => {
+        const client = await connect({ brokers: local.addresses, producer: `producer-${at}` });
+        await client.topic("produced").send(at);
+        await client.close();
+      };
+      const sendWithEach = (): Promise<void> => forEachNumber(count, AT_ONCE, add);
       return {
+        add,
         create: () => quire.topic("produced").create({ partitions: 1 }).then(sendWithEach),
         async use(round) {
           await sendWithEach();
@@ -124,12 +162,11 @@ export const CORE_TRIALS: Trials = {
   "queue-groups": {
     limit: queueLimits.groups,
     populate(cluster, count) {
-      const topics = topicsFor(cluster, "worked", count, queueLimits.groupsPerTopic);
+      const topics = topicsFor(cluster, "worked", count + 1, queueLimits.groupsPerTopic);
+      const add = (at: number) => topics.of(at).queue(`workers-${at}`).create();
       return {
-        async create() {
-          await topics.create();
-          await forEachNumber(count, AT_ONCE, (at) => topics.of(at).queue(`workers-${at}`).create());
-        },
+        add,
+        create: () => topics.create().then(() => forEachNumber(count, AT_ONCE, add)),
         async use(round) {
           await topics.sendToAll(round);
           await forEachNumber(count, AT_ONCE, (at) =>
@@ -146,11 +183,10 @@ export const CORE_TRIALS: Trials = {
       const topic = quire.topic<number>("scheduled");
       // At most 500 occurrences a second.
       const everyMs = Math.max(2_000, 2 * count);
+      const add = (at: number) => topic.schedule(`schedule-${at}`, at, { everyMs });
       return {
-        async create() {
-          await topic.create({ partitions: 3 });
-          await forEachNumber(count, AT_ONCE, (at) => topic.schedule(`schedule-${at}`, at, { everyMs }));
-        },
+        add,
+        create: () => topic.create({ partitions: 3 }).then(() => forEachNumber(count, AT_ONCE, add)),
         async use() {
           const seen = new Set<number>();
           for await (const { value } of topic.read({ from: "latest" })) if (seen.add(value).size === count) break;
@@ -161,9 +197,10 @@ export const CORE_TRIALS: Trials = {
 
   "delayed-jobs": {
     limit: queueLimits.marksPerPartition,
-    populate({ quire }, count) {
-      const topic = quire.topic<number>("delayed");
+    populate(cluster, count) {
+      const topic = cluster.quire.topic<number>("delayed");
       return {
+        add: () => sendImpatiently(cluster, topic.name, { delayMs: DAY_MS }),
         async create() {
           await topic.create({ partitions: 1 });
           await topic.queue("waiters").create();
@@ -181,10 +218,11 @@ export const CORE_TRIALS: Trials = {
 
   "job-ids": {
     limit: queueLimits.jobIdsPerPartition,
-    populate({ quire }, count) {
-      const topic = quire.topic<number>("identified");
+    populate(cluster, count) {
+      const topic = cluster.quire.topic<number>("identified");
       const optionsOf = (number: number) => ({ jobId: `job-${number}`, deduplicateMs: DAY_MS });
       return {
+        add: (number) => sendImpatiently(cluster, topic.name, optionsOf(number)),
         async create() {
           await topic.create({ partitions: 1 });
           await topic.queue("identifiers").create();
@@ -204,6 +242,7 @@ export const CORE_TRIALS: Trials = {
       const register = (at: number) =>
         quire.schemas().register("versioned", { format: "json-schema", definition: { type: "number", maximum: at } });
       return {
+        add: register,
         create: () => forEachNumber(count, 1, register),
         async use() {
           assert.equal((await quire.schemas().versions("versioned")).length, count);
@@ -214,13 +253,16 @@ export const CORE_TRIALS: Trials = {
   },
 
   "kafka-groups": {
+    limit: KAFKA_GROUPS,
     // Groups are spread over the coordinators by a hash, so the first coordinator is full a little earlier.
-    limit: KAFKA_GROUPS_PARTITIONS * kafkaGroupLimits.groupsPerCoordinator,
+    fullSize: 0.96 * KAFKA_GROUPS,
+    refusal: new RegExp(`has ${kafkaGroupLimits.groupsPerCoordinator} groups`),
     populate({ quire }, count) {
       const topic = quire.topic<number>("committed");
       const commit = async (group: number) =>
         (await quire.groups().reset(`kafka-${group}`, { topics: [topic.name], to: "latest", kafka: true }))[0];
       return {
+        add: commit,
         create: () => topic.create({ partitions: 1 }).then(() => forEachNumber(count, AT_ONCE, commit)),
         async use(round) {
           await topic.send(round);

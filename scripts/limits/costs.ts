@@ -10,6 +10,8 @@ export interface Costs {
   readonly diskBytes: Record<string, number>;
   /** Figures that are not divided by the objects. */
   readonly others: Record<string, number>;
+  /** How the limit has refused a further object. */
+  refusal?: string | undefined;
 }
 
 /** An object of the larger size may cost this many times as much as one of the smaller size. */

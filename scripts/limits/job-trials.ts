@@ -114,16 +114,18 @@ export const JOB_TRIALS: Trials = {
     populate({ quire }, count) {
       const topic = quire.topic<number>("flowing");
       const job = (value: number) => ({ topic, group: "steps", value });
-      const parents = Math.ceil((count - 1) / flowLimits.children);
-      const leavesOf = (parent: number) =>
-        Array.from({ length: Math.ceil((count - 1 - parents - parent) / parents) }, () => job(2));
-      const send = () =>
-        quire.sendFlow({
+      const send = (jobs: number) => {
+        const parents = Math.ceil((jobs - 1) / flowLimits.children);
+        const leavesOf = (parent: number) =>
+          Array.from({ length: Math.ceil((jobs - 1 - parents - parent) / parents) }, () => job(2));
+        return quire.sendFlow({
           ...job(0),
           children: Array.from(numbersBelow(parents), (parent) => ({ ...job(1), children: leavesOf(parent) })),
         });
+      };
       return {
-        create: () => topic.create({ partitions: 3 }).then(send),
+        add: (number) => send(number + 1),
+        create: () => topic.create({ partitions: 3 }).then(() => send(count)),
         // The flow of the second round waits through the restart.
         async use(round) {
           let handled = 0;
@@ -131,7 +133,7 @@ export const JOB_TRIALS: Trials = {
             assert.equal(level === 0, ++handled === count, "the root runs last");
             return level === 0;
           });
-          if (round === 0) await send();
+          if (round === 0) await send(count);
         },
       };
     },

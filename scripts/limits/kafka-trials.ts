@@ -22,35 +22,45 @@ const kafkaOf = ({ local }: Cluster) =>
 export const KAFKA_TRIALS: Trials = {
   "kafka-members": {
     limit: kafkaGroupLimits.membersPerGroup,
+    refusal: /reached its max size/,
     populate(cluster, count) {
       const topic = cluster.quire.topic<number>("shared-by-members");
+      const groupId = "crowd";
+      const newMember = () =>
+        kafkaOf(cluster).consumer({ groupId, sessionTimeout: PATIENCE_MS, rebalanceTimeout: PATIENCE_MS });
       return {
         create: () => topic.create({ partitions: 3 }),
+        async add() {
+          const member = newMember();
+          await member.subscribe({ topic: topic.name });
+          await new Promise((resolve, reject) => {
+            member.on(member.events.GROUP_JOIN, resolve);
+            member.on(member.events.CRASH, ({ payload }) => reject(payload.error));
+            void member.run({ eachMessage: async () => {} });
+          });
+        },
         async use(round) {
-          const [kafka, seen, groupId] = [kafkaOf(cluster), new Set<string>(), "crowd"];
-          const members = Array.from(numbersBelow(count), () =>
-            kafka.consumer({ groupId, sessionTimeout: PATIENCE_MS, rebalanceTimeout: PATIENCE_MS }),
-          );
+          const [members, seen] = [Array.from(numbersBelow(count), newMember), new Set<string>()];
           await forEachNumber(count, AT_ONCE, async (at) => {
             await members[at]?.subscribe({ topic: topic.name, fromBeginning: true });
           });
           const eachMessage = async ({ message }: EachMessagePayload) => void seen.add(String(message.value));
           await Promise.all(members.map((member) => member.run({ eachMessage })));
           await topic.send(round);
-          const admin = kafka.admin();
+          const admin = kafkaOf(cluster).admin();
           const isStable = async (): Promise<boolean> => {
             const [group] = (await admin.describeGroups([groupId])).groups;
             return group?.state === "Stable" && group.members.length === count;
           };
           while (!seen.has(String(round)) || !(await isStable())) await sleep(POLL_MS);
-          await Promise.all([admin, ...members].map((client) => client.disconnect()));
+          await Promise.all([admin, ...(round === 0 ? members : [])].map((client) => client.disconnect()));
         },
       };
     },
   },
 
   "kafka-transactional-ids": {
-    // Ids are spread over the coordinators by a hash, so the first coordinator is full a little earlier.
+    // Beyond this number, the coordinators forget idle ids.
     limit: COORDINATOR_PARTITIONS * transactionLimits.producersPerCoordinator,
     populate(cluster, count) {
       const topic = cluster.quire.topic<number>("of-transactional-ids");

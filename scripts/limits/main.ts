@@ -1,4 +1,5 @@
 /** The command `npm run limits`. The README of this folder describes it. */
+import assert from "node:assert/strict";
 import { copyFileSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,6 +14,7 @@ import { BROKERS } from "../bench/cluster.js";
 import { describeMachine } from "../bench/manual-table.js";
 import { formatNumber } from "../bench/rounds.js";
 import { formatCosts } from "./costs.js";
+import { fullSizeOf } from "./trial.js";
 import type { ClusterCosts, TrialCalls } from "./trial-program.js";
 import { TRIALS } from "./trials.js";
 
@@ -52,7 +54,7 @@ const signal = interruption();
 const limitOf = (name: string): number => TRIALS.get(name)?.limit ?? 0;
 const sizes = (args._.length > 0 ? args._ : [...TRIALS.keys()])
   .map(nameAndSize)
-  .map(([name, size]) => [name, size ?? limitOf(name) * args.share] as const);
+  .map(([name, size]) => [name, size ?? fullSizeOf(TRIALS.get(name) ?? assert.fail(name)) * args.share] as const);
 
 /** Runs trials in a process and a folder of their own. Returns undefined after a failure, whose logs are kept. */
 async function tryOnNewCluster(title: string, counts: ReadonlyMap<string, number>): Promise<ClusterCosts | undefined> {
@@ -60,13 +62,14 @@ async function tryOnNewCluster(title: string, counts: ReadonlyMap<string, number
   printMessage(`Trying ${title} …`);
   const folder = mkdtempSync(join(tmpdir(), "quire-limits-"));
   let step = "start";
+  const startMs = performance.now();
   const worker = new WorkerProcess<TrialCalls, string>({
     name: title,
     program: fileURLToPath(new URL("trial-program.js", import.meta.url)),
     environment: { TMPDIR: folder },
     onNotice(begun) {
       step = begun;
-      if (!args.smoke) printMessage(`  ${step}`);
+      if (!args.smoke) printMessage(`  ${Math.round((performance.now() - startMs) / 1_000)} s: ${step}`);
     },
   });
   // The call fails when the process has ended.
@@ -112,6 +115,7 @@ async function tryLimits(chosen: typeof sizes): Promise<void> {
   if (large === undefined) return;
   for (const [name, costs] of large.byTrial) {
     print(`${name}: tried ${formatNumber(costs.objects, 9)} of ${formatNumber(limitOf(name), 9)}`);
+    if (costs.refusal !== undefined) print(costs.refusal);
     print(`${formatCosts(costs, small?.byTrial.get(name))}\n`);
   }
   print(`The whole cluster\n${formatCosts(large.shared, small?.shared)}\n`);

@@ -13,6 +13,7 @@ import { AT_ONCE, numbersBelow, samplesOf, type Trials } from "./trial.js";
 const SESSIONS = 5_000_000;
 /** The default of `mqtt.connectionsMax`. */
 const CONNECTIONS = 150_000;
+const SUBSCRIBES_AT_ONCE = 100;
 const PORTS_PER_LOCAL_ADDRESS = 14_000;
 
 const addressesOf = ({ local }: Cluster): readonly string[] => local.listenerAddresses("mqtt");
@@ -53,7 +54,11 @@ export const MQTT_TRIALS: Trials = {
   "mqtt-retained": {
     limit: retainedLimits.messages,
     populate: (cluster, count) => ({
-      create: () => startDevices().call("fillRetained", addressesOf(cluster), count),
+      async create() {
+        await cluster.quire.topic("statuses").create({ partitions: 1 });
+        await cluster.quire.mqtt().map("status/#", "statuses");
+        await startDevices().call("fillRetained", addressesOf(cluster), count);
+      },
       async use() {
         const device = await open(cluster, "watcher");
         const numbers = samplesOf(count);
@@ -65,14 +70,21 @@ export const MQTT_TRIALS: Trials = {
 
   "mqtt-subscriptions": {
     limit: mqttLimits.largeSession.subscriptions,
+    // A SUBACK of MQTT 3.1.1 has no reason.
+    refusal: /refused it with a packet of type 9/,
     populate(cluster, count) {
       const names = [...numbersBelow(count)].map((number) => `news/${number}`);
       return {
         async create() {
           const device = await open(cluster, "reader", { isLasting: true });
-          for (const name of names) await device.subscribe(name, 1);
+          for (let from = 0; from < count; from += SUBSCRIBES_AT_ONCE) {
+            const portion = names.slice(from, from + SUBSCRIBES_AT_ONCE);
+            for (const name of portion) void device.subscribe(name, 1);
+            await device.until(({ subscriptions }) => subscriptions === from + portion.length);
+          }
           device.drop();
         },
+        add: async (number) => (await open(cluster, "reader", { isLasting: true })).subscribe(`news/${number}`, 1),
         async use() {
           await publish(cluster, "reporter", names);
           const device = await open(cluster, "reader", { isLasting: true });
@@ -87,13 +99,13 @@ export const MQTT_TRIALS: Trials = {
     populate(cluster, count) {
       // The first one is the default.
       const topics = Array.from(numbersBelow(count - 1), (at) => cluster.quire.topic(`mapped-${at}`));
+      const add = async (at: number): Promise<void> => {
+        await cluster.quire.topic(`mapped-${at}`).create({ partitions: 1 });
+        await cluster.quire.mqtt().map(`mapped-${at}/#`, `mapped-${at}`);
+      };
       return {
-        async create() {
-          for (const topic of topics) {
-            await topic.create({ partitions: 1 });
-            await cluster.quire.mqtt().map(`${topic.name}/#`, topic.name);
-          }
-        },
+        add,
+        create: () => forEachNumber(topics.length, 1, add),
         async use(round) {
           await publish(
             cluster,

@@ -31,14 +31,15 @@ export const ROCKETMQ_TRIALS: Trials = {
     limit: DELAYED_MESSAGES,
     populate(cluster, count) {
       const topic = cluster.quire.topic<number>("postponed");
+      const send = (producer: Producer, at: number) =>
+        producer.send({ topic: topic.name, body: Buffer.from(String(at)), delay: DAY_MS });
       return {
+        add: async (at) => send(await startProducer(cluster, topic.name), at),
         async create() {
           await topic.create({ partitions: 1 });
           await topic.queue("patient").create();
           const producer = await startProducer(cluster, topic.name);
-          await forEachNumber(count, 4 * AT_ONCE, (at) =>
-            producer.send({ topic: topic.name, body: Buffer.from(String(at)), delay: DAY_MS }),
-          );
+          await forEachNumber(count, 4 * AT_ONCE, (at) => send(producer, at));
           await producer.shutdown();
         },
         async use() {
@@ -54,15 +55,17 @@ export const ROCKETMQ_TRIALS: Trials = {
     populate(cluster, count) {
       const topic = cluster.quire.topic<number>("undecided");
       const transactions: ReturnType<Producer["beginTransaction"]>[] = [];
+      let producer: Producer;
+      const add = (at: number) => {
+        transactions[at] = producer.beginTransaction();
+        return producer.send({ topic: topic.name, body: Buffer.from(String(at)) }, transactions[at]);
+      };
       return {
+        add,
         async create() {
           await topic.create({ partitions: 1 });
-          const producer = await startProducer(cluster, topic.name);
-          await forEachNumber(count, AT_ONCE, (at) => {
-            const transaction = producer.beginTransaction();
-            transactions.push(transaction);
-            return producer.send({ topic: topic.name, body: Buffer.from(String(at)) }, transaction);
-          });
+          producer = await startProducer(cluster, topic.name);
+          await forEachNumber(count, AT_ONCE, add);
         },
         // All messages stay undecided through the restart, after which the client needs a moment to reconnect.
         async use(round) {
@@ -73,6 +76,7 @@ export const ROCKETMQ_TRIALS: Trials = {
             });
           if (round === 1) await forEachNumber(count, AT_ONCE, commit);
           assert.equal((await topic.offsets("latest")).get(0), round * count);
+          if (round === 1) await forEachNumber(count, AT_ONCE, add);
         },
       };
     },

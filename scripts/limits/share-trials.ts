@@ -61,28 +61,38 @@ export const SHARE_TRIALS: Trials = {
       const groups = Math.ceil(count / MEMBERS_PER_GROUP);
       const groupOf = (at: number): string => `sharers-${at % groups}`;
       const accepted = new Set<string>();
+      const accessOf = (): KafkaAccess => ({
+        ...{ brokers: [...local.listenerAddresses("kafka")], tls: undefined, login: undefined },
+        ...{ clientId: "limits", timeoutMs: 120_000, clock: systemClock },
+      });
+      const memberOf = (at: number): Member => ({ groupId: groupOf(at), memberId: `member-${at}` });
+      const sendAndConnect = async (records: number): Promise<KafkaCluster> => {
+        const kafka = new KafkaCluster(accessOf());
+        await topic.sendAll(numbersBelow(records));
+        await kafka.refresh();
+        return kafka;
+      };
       return {
         async create() {
           await topic.create({ partitions: 1 });
           await forEachNumber(groups, AT_ONCE, (at) => topic.queue(groupOf(at)).create());
         },
         async use(round) {
-          const access: KafkaAccess = {
-            ...{ brokers: [...local.listenerAddresses("kafka")], tls: undefined, login: undefined },
-            ...{ clientId: "limits", timeoutMs: 120_000, clock: systemClock },
-          };
-          const kafka = new KafkaCluster(access);
-          await topic.sendAll(numbersBelow(Math.ceil(count / groups)));
-          await kafka.refresh();
+          const kafka = await sendAndConnect(Math.ceil(count / groups));
           await forEachNumber(Math.ceil(count / SESSIONS_PER_CONNECTION_MAX), AT_ONCE, async (number) => {
-            const [connection, first] = [new KafkaBrokers(access), number * SESSIONS_PER_CONNECTION_MAX];
+            const [connection, first] = [new KafkaBrokers(accessOf()), number * SESSIONS_PER_CONNECTION_MAX];
             for (let at = first; at < Math.min(count, first + SESSIONS_PER_CONNECTION_MAX); at++) {
-              const member = { groupId: groupOf(at), memberId: `member-${at}` };
+              const member = memberOf(at);
               await join(kafka, member);
               accepted.add(`${member.groupId} ${await kafka.retrying(() => acceptOne(kafka, connection, member))}`);
             }
           });
           assert.equal(accepted.size, count * (round + 1), "no accepted record is delivered again");
+        },
+        async add(at) {
+          const kafka = await sendAndConnect(1);
+          await join(kafka, memberOf(at));
+          await acceptOne(kafka, new KafkaBrokers(accessOf()), memberOf(at));
         },
       };
     },

@@ -7,6 +7,7 @@ import { buildIn, ROOT } from "../bench/builds.js";
 import { type Cluster, startCluster } from "../bench/cluster.js";
 import { folderSize, readHoldings } from "../bench/holdings.js";
 import type { Costs } from "./costs.js";
+import { goPastLimit } from "./refusal.js";
 import { TRIALS } from "./trials.js";
 
 /** Lets the probes see the pause of their own collection before the next step begins. */
@@ -48,8 +49,12 @@ async function diskBytesOf({ local, dataFolder }: Cluster): Promise<number> {
   return sumOf(sizes, ({ bytes }) => bytes);
 }
 
-async function run(counts: ReadonlyMap<string, number>, brokers: number): Promise<ClusterCosts> {
+async function run(counts: ReadonlyMap<string, number>, brokersMin: number): Promise<ClusterCosts> {
   const trials = [...TRIALS].filter(([name]) => counts.has(name));
+  const brokers = Math.max(
+    brokersMin,
+    ...trials.map(([name, trial]) => (trial.countsBrokers && counts.get(name)) ?? 0),
+  );
   const cluster = await startCluster(
     { build: buildIn(ROOT), fsync: true },
     {
@@ -62,7 +67,7 @@ async function run(counts: ReadonlyMap<string, number>, brokers: number): Promis
   const { local, quire } = cluster;
   const populations = trials.map(([name, trial]) => {
     const count = counts.get(name) ?? 0;
-    return { name, costs: noCosts(count), ...trial.populate(cluster, count) };
+    return { name, trial, costs: noCosts(count), ...trial.populate(cluster, count) };
   });
   const shared = noCosts(sumOf([...counts.values()], (count) => count));
   const complete = () => untilComplete(quire, { brokers });
@@ -98,6 +103,11 @@ async function run(counts: ReadonlyMap<string, number>, brokers: number): Promis
   });
   for (const { name, costs, use } of populations) await runStep("use again", name, costs, () => use(1));
   await noteHoldings("use again");
+  for (const population of populations) {
+    const { name, trial, costs } = population;
+    notifyParent(`a further object of ${name}`);
+    costs.refusal = await goPastLimit(trial, population, costs.objects);
+  }
   return { byTrial: new Map(populations.map(({ name, costs }) => [name, costs])), shared };
 }
 

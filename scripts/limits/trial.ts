@@ -8,6 +8,8 @@ export interface Population {
    * Objects that end with their connection are made here, and stay open.
    */
   use(round: number): Promise<unknown>;
+  /** Makes a further object at the end, which the limit must refuse. Missing if the limit only makes work wait. */
+  add?(number: number): Promise<unknown>;
 }
 
 /**
@@ -16,10 +18,18 @@ export interface Population {
  */
 export interface Trial {
   readonly limit: number;
+  /** The size that surely fits, if other objects or an uneven hash take some of the limit. */
+  readonly fullSize?: number;
+  /** What the client is told at the limit. Default: an error that names the limit. */
+  readonly refusal?: RegExp;
+  /** Whether each object needs a broker. */
+  readonly countsBrokers?: true;
   /** Further flags of the brokers. */
   readonly flags?: readonly string[];
   populate(cluster: Cluster, count: number): Population;
 }
+
+export const fullSizeOf = ({ limit, fullSize }: Trial): number => fullSize ?? limit;
 
 export type Trials = Readonly<Record<string, Trial>>;
 

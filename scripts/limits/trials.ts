@@ -6,11 +6,13 @@ import { KAFKA_TRIALS } from "./kafka-trials.js";
 import { MQTT_TRIALS } from "./mqtt-trials.js";
 import { ROCKETMQ_TRIALS } from "./rocketmq-trials.js";
 import { SHARE_TRIALS } from "./share-trials.js";
+import { STREAM_TRIALS } from "./stream-trials.js";
 import type { Trial } from "./trial.js";
 
 export const TRIALS: ReadonlyMap<string, Trial> = new Map(
   Object.entries({
     ...CORE_TRIALS,
+    ...STREAM_TRIALS,
     ...JOB_TRIALS,
     ...ACCESS_TRIALS,
     ...KAFKA_TRIALS,
