@@ -100,7 +100,12 @@ async function openSharedTransport({
   const serverWith =
     (name: string, security: ServerSecurity): CreateServer =>
     (options) =>
-      ports.createServer(options, { ...security, protocolGate: protocolGate(name), proxyGate: proxyGate(name) });
+      ports.createServer(options, {
+        ...security,
+        protocolGate: protocolGate(name),
+        proxyGate: proxyGate(name),
+        full: limitFailureLog(clock, (fields) => parent.warn({ port: name, ...fields }, "refused a connection")),
+      });
   const closed = closedOf("grpc");
   const logger = parent.child({ part: "tls" });
   const ofClient = (name: string) =>

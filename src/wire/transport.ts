@@ -95,6 +95,8 @@ export interface RpcServer extends Pick<Server, "addService" | "bindAsync" | "tr
 export interface ServerSecurity {
   /** Called for each connection that the server closes or refuses because of a limit. */
   readonly closed?: (reason: "too_many" | "too_slow" | "idle") => void;
+  /** Called when the limit of connections has refused one. Its client learns nothing but that it was closed. */
+  readonly full?: (address: string, why: string) => void;
   readonly tls?: PortTls;
   /** Answers clients that need another port. */
   readonly protocolGate?: ProtocolGate;

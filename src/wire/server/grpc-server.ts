@@ -45,6 +45,7 @@ export interface GrpcServerOptions extends ChannelOptions {
 }
 
 const SILENCE_MS_MAX = 5_000;
+const FULL = `${limits.connectionsPerServer} connections are open, which is the limit; share connections, or add brokers`;
 /**
  * The stream ids of a connection end at 2^31 - 1. The rest is for the calls that a client begins before it learns that
  * the connection closes.
@@ -69,6 +70,7 @@ const STREAM_ID_MAX = 2 ** 31 - 2 ** 24;
 export class GrpcServer extends Server implements RpcServer {
   readonly #sessions = new OpenSessions();
   readonly #guard: ServerGuard;
+  readonly #dropped: (address: string | undefined) => void;
   readonly #largeRequests: LargeRequests | undefined;
   readonly #sockets = new Set<Socket>();
   #connections = 0;
@@ -88,12 +90,16 @@ export class GrpcServer extends Server implements RpcServer {
     super({ ...options, ...guard.options, interceptors: [...large, ...guard.interceptors, refuseMalformed] });
     this.#largeRequests = largeRequests;
     this.#guard = guard;
+    this.#dropped = (address = "") => {
+      security.closed?.("too_many");
+      security.full?.(address, FULL);
+    };
     const internals = this as unknown as Internals;
     const create = internals.createHttp2Server.bind(this);
     internals.createHttp2Server = (credentials) => {
       const server = create(credentials);
       server.maxConnections = limits.connectionsPerServer;
-      server.on("drop", () => security.closed?.("too_many"));
+      server.on("drop", (dropped) => this.#dropped(dropped?.remoteAddress));
       // Node creates the session within the event of its connection, and then hides the socket behind a proxy.
       let socket: Socket;
       server.prependListener("connection", (arrived: Socket) => {
@@ -129,8 +135,9 @@ export class GrpcServer extends Server implements RpcServer {
   injector(): (socket: Socket) => void {
     const injector = this.createConnectionInjector(serverCredentials());
     return (socket) => {
-      if (this.#sockets.size >= limits.connectionsPerServer) socket.destroy();
-      else injector.injectConnection(socket);
+      if (this.#sockets.size < limits.connectionsPerServer) return injector.injectConnection(socket);
+      this.#dropped(socket.remoteAddress);
+      socket.destroy();
     };
   }
 

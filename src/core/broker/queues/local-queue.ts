@@ -119,6 +119,10 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
     for (const dispatcher of this.dispatchers.values()) dispatcher.wake();
   }
 
+  get takerCount(): number {
+    return this.#takers.size;
+  }
+
   takerOf(workerId: string): Taker | undefined {
     return this.#takers.get(workerId)?.taker;
   }

@@ -50,8 +50,8 @@ const RECENT_CHANGES = 1_000;
 
 /** Queue groups and schedules. Each belongs to one topic, and is deleted with it. */
 export class Queues implements MetadataSection, QueuesView {
-  readonly #groups = new ByTopic<QueueGroupInfo>();
-  readonly #schedules = new ByTopic<ScheduleInfo>();
+  readonly #groups = new ByTopic(filterBytesOf);
+  readonly #schedules = new ByTopic(recordBytesOf);
   /** The ids of the groups that serve AMQP queues. They have a limit of their own. */
   readonly #ofAmqp = new Set<number>();
   readonly #shareSettings = new Map<string, Partial<ShareSettings>>();
@@ -183,6 +183,7 @@ export class Queues implements MetadataSection, QueuesView {
 
   /** @throws QuireError GROUP_KIND_MISMATCH if a queue group has the name */
   checkFreeForConsumers(name: string): void {
+    if (!this.#groups.hasName(name)) return;
     const group = [...this.#groups.byId.values()].find((other) => other.name === name && other.amqp === undefined);
     if (group !== undefined)
       throw kindMismatch(
@@ -257,12 +258,12 @@ export class Queues implements MetadataSection, QueuesView {
     return { ...begun, ...(isShare && { isShare }) };
   }
 
-  /** Like `configured`, for a schedule. */
   *authors(): Iterable<Author> {
     for (const { deadLetterRoute } of this.#groups.byId.values()) yield* deadLetterRoute?.authors ?? [];
     for (const { authors = [] } of this.#schedules.byId.values()) yield* authors;
   }
 
+  /** Like `configured`, for a schedule. */
   scheduled({ schedule: spec, nowMs, authors }: SetSchedule, sections: MetadataSections): ScheduleInfo {
     const place = placeOf(spec, topicOf(spec.topic, sections));
     const known = this.#schedules.find(spec.topic, spec.name);
@@ -282,21 +283,13 @@ export class Queues implements MetadataSection, QueuesView {
   }
 
   #checkRoomForFilter(known: QueueGroupInfo | undefined): void {
-    const filters = [...this.#groups.byId.values()].flatMap((other) =>
-      other === known ? [] : (other.settings.filter ?? []),
-    );
-    const bytes = filters.reduce((sum, { key = "", where = "" }) => sum + Buffer.byteLength(key + where), 0);
+    const bytes = this.#groups.bytesBeside(known);
     checkCount("the cluster", "bytes in the filters of queue groups", bytes, queueLimits.filtersBytes);
   }
 
   #checkRoomBeside(known: ScheduleInfo | undefined): void {
-    const others = [...this.#schedules.byId.values()].filter((other) => other !== known);
-    checkCount("the cluster", "schedules", others.length, queueLimits.schedules);
-    const bytes = others.reduce(
-      (sum, { record }) =>
-        sum + (record.value?.length ?? 0) + (record.key?.length ?? 0) + JSON.stringify(record.headers).length,
-      0,
-    );
+    const [count, bytes] = [this.#schedules.byId.size - (known ? 1 : 0), this.#schedules.bytesBeside(known)];
+    checkCount("the cluster", "schedules", count, queueLimits.schedules);
     checkCount("the cluster", "bytes in the records of schedules", bytes, queueLimits.schedulesBytes);
   }
 
@@ -308,10 +301,8 @@ export class Queues implements MetadataSection, QueuesView {
   }
 
   topicDeleted(topic: string): void {
-    const deleted = [...this.#groups.of(topic), ...this.#schedules.of(topic)];
+    const deleted = [...this.#groups.take(topic), ...this.#schedules.take(topic)];
     for (const { id } of deleted) this.#ofAmqp.delete(id);
-    for (const group of this.#groups.of(topic)) this.#groups.delete(group);
-    for (const schedule of this.#schedules.of(topic)) this.#schedules.delete(schedule);
     if (deleted.length > 0) this.#nextVersion(deleted);
   }
 
@@ -380,6 +371,12 @@ export class Queues implements MetadataSection, QueuesView {
     if (forgotten !== undefined) this.#recent.since = forgotten.version;
   }
 }
+
+const filterBytesOf = ({ settings: { filter } }: QueueGroupInfo): number =>
+  Buffer.byteLength((filter?.key ?? "") + (filter?.where ?? ""));
+
+const recordBytesOf = ({ record }: ScheduleInfo): number =>
+  (record.value?.length ?? 0) + (record.key?.length ?? 0) + JSON.stringify(record.headers).length;
 
 const unlessEqual = <Item>(changed: Item, known: Item): Item =>
   JSON.stringify(changed) === JSON.stringify(known) ? known : changed;

@@ -36,6 +36,8 @@ test("a schedule can be set unchanged while the schedules exceed their size limi
 
   assert.throws(() => set("small", "b"), { reason: "QUOTA_EXCEEDED" });
   assert.throws(() => set("new", "a"), { reason: "QUOTA_EXCEEDED" });
+  set("large", "smaller");
+  set("new", "a");
 });
 
 test("a snapshot keeps the settings of a share group that has no queue group yet", () => {

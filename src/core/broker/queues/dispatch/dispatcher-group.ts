@@ -10,6 +10,7 @@ export interface DispatcherGroup {
   readonly renewals: Renewals;
   readonly watchers: ReadonlySet<JobWatcher>;
   readonly takers: readonly Taker[];
+  readonly takerCount: number;
   takerOf(workerId: string): Taker | undefined;
 }
 

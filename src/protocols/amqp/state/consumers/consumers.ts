@@ -141,13 +141,7 @@ export class Consumers implements ConsumerRules {
     { priority, isExclusive, isSerial }: ConsumerTerms & { readonly isSerial?: boolean },
   ): Promise<boolean> {
     const { group, partition } = this.#dispatcher;
-    const { consumersPerQueue: limit } = amqpLimits;
-    if (!this.has(worker) && this.#state.consumers.size >= limit) {
-      throw new QuireError(
-        "PRECONDITION_FAILED",
-        `the queue has ${limit} consumers, which is the limit; cancel some, or use further queues`,
-      );
-    }
+    if (!this.has(worker)) this.#checkRoomFor(worker);
     this.#absences?.delete(worker);
     const isNew = !this.has(worker);
     const isJoined = await new Promise<boolean>((resolve, reject) => {
@@ -254,6 +248,22 @@ export class Consumers implements ConsumerRules {
     this.expiry.close();
     this.closer.stop();
     for (const run of this.#onAdvance.splice(0)) run();
+  }
+
+  /**
+   * The consumers of a broker that has stopped stay listed for some ticks. Their clients return sooner, and must not be
+   * refused for them.
+   */
+  #checkRoomFor(worker: string): void {
+    const { group } = this.#dispatcher;
+    const { consumersPerQueue: limit } = amqpLimits;
+    const listed = this.#state.consumers.size;
+    const connected = group.takerCount - (group.takerOf(worker) === undefined ? 0 : 1);
+    if (Math.min(listed, connected) < limit && listed < 2 * limit) return;
+    throw new QuireError(
+      "PRECONDITION_FAILED",
+      `the queue has ${limit} consumers, which is the limit; cancel some, or use further queues`,
+    );
   }
 
   #evict(worker: string): void {

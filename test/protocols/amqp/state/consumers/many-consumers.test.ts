@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Taker } from "../../../../../src/core/broker/queues/queues-port.js";
+import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
 import { Consumers } from "../../../../../src/protocols/amqp/state/consumers/consumers.js";
 import { amqpGroup } from "../message-limits/amqp-group.js";
 
@@ -61,6 +62,25 @@ test("a new leader counts the workers of other protocols that are connected alre
   await failOver();
 
   assert.equal((dispatcher().consumers as Consumers).count, CONSUMERS + 1);
+});
+
+test("consumers that were lost with their broker leave room for as many new ones, but not for more", async (context) => {
+  const { consumersPerQueue } = amqpLimits;
+  Object.assign(amqpLimits, { consumersPerQueue: CONSUMERS });
+  context.after(() => Object.assign(amqpLimits, { consumersPerQueue }));
+  const { join, pass, queue } = await crowdedQueue({}, 1);
+  const loseAll = (): void => {
+    for (const taker of queue().takers) queue().detach(taker, false);
+  };
+  const refusal = { message: /the queue has 300 consumers, which is the limit/ };
+  await assert.rejects(join(-1), refusal);
+  loseAll();
+
+  await Promise.all([...Array.from({ length: CONSUMERS }, (_, number) => join(CONSUMERS + number)), pass()]);
+
+  await assert.rejects(join(-2), refusal);
+  loseAll();
+  await assert.rejects(join(-3), refusal);
 });
 
 for (const room of [0, 1]) {
