@@ -3,7 +3,7 @@ import type { Scheduler } from "../base/scheduler/scheduler.js";
 import { PartitionState } from "../core/broker/partition/partition-state.js";
 import type { FoundingRecord } from "../core/cluster/formation/cluster-membership.js";
 import { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
-import type { ReplicaManagerOptions } from "../core/replica/replica-manager.js";
+import type { ReplicaManagerOptions } from "../core/replica/replica-manager-options.js";
 import { type ReplicaSetKind, replicaSetKind } from "../core/replica/replica-set-kind.js";
 import { installedModules, installedSections } from "../installed/state.js";
 

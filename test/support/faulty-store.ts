@@ -67,6 +67,10 @@ export class FaultyStore implements ReplicaStore {
     return this.#write(() => this.disk.saveSnapshot(id, snapshot, keep));
   }
 
+  largestSnapshotBytes(id: ReplicaSetId): number {
+    return this.disk.largestSnapshotBytes(id);
+  }
+
   hasLogPages(logKey: string): boolean {
     return this.disk.hasLogPages(logKey);
   }

@@ -49,6 +49,10 @@ export class MemoryStore implements ReplicaStore {
     this.#snapshots.set(id, [...kept, snapshot]);
   }
 
+  largestSnapshotBytes(id: ReplicaSetId): number {
+    return Math.max(0, ...(this.#snapshots.get(id) ?? []).map(({ state }) => state.length));
+  }
+
   hasLogPages(logKey: string): boolean {
     return this.#pages.has(logKey);
   }

@@ -1,4 +1,5 @@
 import { inflateSync } from "node:zlib";
+import { type Slots, withSlot } from "../../base/algorithms/slots.js";
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { indexPlus, type LogIndex, logIndex, offset, type ReplicaId, term } from "../../base/ids.js";
@@ -66,6 +67,8 @@ export interface OpenOptions {
   readonly electionsWon: Counter;
   readonly core: CoreOptions;
   readonly budget: ReplicationBudget;
+  /** Shared by all replicas of the broker. See `PaceLimits.openingBytesMax`. */
+  readonly openingBytes: Slots;
   readonly delays: ReplicationDelays;
   readonly frames: FrameOptions;
   readonly unsynced: UnsyncedShare | undefined;
@@ -140,7 +143,7 @@ async function openLog(options: OpenOptions, foundDamage: (error: QuireError) =>
     },
   });
   try {
-    replica = await createReplica(log, options);
+    replica = await createWithinBudget(log, options);
   } catch (error) {
     // The caller may open the log again, which is possible only after it is closed. An error of `close` is ignored,
     // because the first error says more.
@@ -161,6 +164,11 @@ function onDamaged(replica: LocalReplica, error: QuireError, logger: Logger): vo
   const { replicaSetId, replicaId } = replica;
   if (hasOtherVoters(replica)) replica.fail(error, { isLogDamaged: true });
   else logger.error({ replicaSetId, replicaId, error }, "a log is damaged, and there is no other replica of it");
+}
+
+function createWithinBudget(log: Log, options: OpenOptions): Promise<LocalReplica> {
+  const bytes = options.store.largestSnapshotBytes(options.spec.replicaSetId);
+  return withSlot(options.openingBytes, () => createReplica(log, options), bytes);
 }
 
 async function createReplica(log: Log, options: OpenOptions): Promise<LocalReplica> {

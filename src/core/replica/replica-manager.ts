@@ -1,67 +1,33 @@
+import { Slots } from "../../base/algorithms/slots.js";
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
-import type { Counter, Logger, Metrics, Random } from "../../base/ports.js";
+import type { Counter } from "../../base/ports.js";
 import type { CoreOptions } from "../consensus/types.js";
 import type { LogSettings } from "../storage/log.js";
-import type { Parking, ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
-import type { FillPace } from "./fill-pace.js";
-import type { FrameOptions } from "./frames.js";
+import type { Parking, ReplicaRecord } from "../storage/replica-store.js";
 import { KnownReplicas, refuseOlder } from "./known-replicas.js";
 import type { LeadershipClaim } from "./leadership-claims.js";
 import { LinkEvents } from "./link-events.js";
-import { MessageDelivery, type MessageDeliveryOptions } from "./message-delivery.js";
-import { hasOtherVoters, type LogFactory, openReplica, setAside } from "./open-replica.js";
-import { PACE_LIMITS, type PaceLimits } from "./pace-limits.js";
+import { MessageDelivery } from "./message-delivery.js";
+import { hasOtherVoters, openReplica, setAside } from "./open-replica.js";
+import { PACE_LIMITS } from "./pace-limits.js";
 import { isParked, ParkedReplicas } from "./parked-replicas.js";
 import type { LocalReplica } from "./replica.js";
+import type { ReplicaManagerOptions } from "./replica-manager-options.js";
 import type {
-  Peers,
   Replica,
   ReplicaEnvelope,
   ReplicaManager,
   ReplicaSpec,
   ReplicasWatcher,
-  StateMachine,
   WatchedReplicas,
 } from "./replica-ports.js";
 import { ReplicaTasks } from "./replica-tasks.js";
 import { ReplicaTicker } from "./replica-ticker.js";
 import { ReplicationBudget } from "./replication-budget.js";
 import { ReplicationDelays } from "./replication-delays.js";
-import type { CutPolicy } from "./snapshot-plan.js";
 import { UnsyncedShare } from "./unsynced-bytes.js";
-
-export interface ReplicaManagerOptions extends FrameOptions, MessageDeliveryOptions {
-  readonly store: ReplicaStore;
-  readonly logs: LogFactory;
-  readonly peers: Peers;
-  readonly random: Random;
-  readonly logger: Logger;
-  readonly metrics: Metrics;
-  /** Whether another broker may yet report that this disk went back in time. A sole voter then does not campaign. */
-  readonly awaitsWitnesses?: () => boolean;
-  /** Paces the reads that fill the learners of partitions. */
-  readonly fillPace?: FillPace;
-  /** What the broker remembers about its replicas, against a rollback of its disk. */
-  readonly memory?: {
-    isForgetful(record: ReplicaRecord): Promise<boolean>;
-    opened(replica: Replica, wasForgetful: boolean): void;
-    removed(record: ReplicaRecord): void;
-  };
-  readonly tickMs: number;
-  /** Defaults to `PACE_LIMITS`. */
-  readonly paceLimits?: PaceLimits;
-  readonly core: Omit<CoreOptions, "random">;
-  readonly machineFor: (replicaSetId: ReplicaSetId) => { machine: StateMachine; cutPolicy: CutPolicy };
-  /**
-   * Called when the role, term, leader or `serving` of a replica may have changed, and when the replica is `current`
-   * for the first time.
-   */
-  readonly leadershipChanged: (replica: Replica) => void;
-  /** Called when a damaged log has been set aside. Returns true if the replica must not begin again in this manager. */
-  readonly staysClosed?: (id: ReplicaSetId) => boolean;
-}
 
 const STOPS_MAX = 16;
 
@@ -90,6 +56,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
   readonly #ticker: ReplicaTicker;
   readonly #known: KnownReplicas;
   readonly #budget: ReplicationBudget;
+  readonly #openingBytes: Slots;
   readonly #delays: ReplicationDelays;
   readonly #electionsWon: Counter;
   readonly #failures: Counter;
@@ -121,6 +88,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     });
     this.#known = new KnownReplicas(store);
     this.#budget = new ReplicationBudget(core.inflightBytesMax, options.fillPace);
+    this.#openingBytes = new Slots(limits.openingBytesMax);
     this.#delays = new ReplicationDelays(options);
     this.#electionsWon = options.metrics.counter("quire_elections_won_total", {});
     this.#failures = options.metrics.counter("quire_replicas_failed_total", {});
@@ -379,6 +347,7 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
       core: replicaSetId === METADATA_REPLICA_SET ? { ...this.#core, announcesCommits: true } : this.#core,
       // The cluster metadata has its own budget, because it must not wait for records.
       budget: replicaSetId === METADATA_REPLICA_SET ? new ReplicationBudget(this.#core.inflightBytesMax) : this.#budget,
+      openingBytes: this.#openingBytes,
       delays: this.#delays,
       frames: this.#options,
       unsynced: replicaSetId === METADATA_REPLICA_SET ? undefined : unsynced && new UnsyncedShare(unsynced),

@@ -73,6 +73,8 @@ export interface ReplicaStore {
    *   may take gigabytes
    */
   snapshots(replicaSetId: ReplicaSetId, isWanted?: (snapshot: Snapshot) => boolean): Promise<readonly Snapshot[]>;
+  /** Needs no IO, and may return 0 for less than 64 KiB. */
+  largestSnapshotBytes(replicaSetId: ReplicaSetId): number;
   /**
    * Atomically adds a snapshot and removes all others whose log index is not in `keep`. Resolves when the change is on
    * disk.

@@ -19,3 +19,17 @@ test("tasks without a free slot get the released ones in the order of their requ
   slots.release();
   assert.equal(slots.acquire(), undefined, "a slot that no task waits for is free again");
 });
+
+test("tasks of several slots keep their order, one that exceeds all runs alone, and one of none never waits", async () => {
+  const slots = new Slots(10);
+  const served: number[] = [];
+  assert.equal(slots.acquire(6), undefined);
+  for (const count of [99, 3, 7]) void slots.acquire(count)?.then(() => served.push(count));
+  assert.equal(slots.acquire(0), undefined);
+  slots.release(6);
+  await settle();
+  assert.deepEqual(served, [99]);
+  slots.release(99);
+  await settle();
+  assert.deepEqual(served, [99, 3, 7]);
+});

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { logIndex, nodeId, replicaId, replicaSetId, term } from "../../../src/base/ids.js";
-import { KIB, timing } from "../../../src/base/limits.js";
+import { KIB, MIB, timing } from "../../../src/base/limits.js";
 import { noOpMetrics, silentLogger } from "../../../src/base/ports.js";
 import { Scheduler } from "../../../src/base/scheduler/scheduler.js";
 import { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
@@ -272,4 +272,31 @@ test("a first pre-vote that arrives while its replica opens is answered afterwar
   await start(8);
   assert.deepEqual(sent, [{ kind: "pre-vote-reply", term: 1, granted: true }]);
   await manager.stop();
+});
+
+test("replicas with large snapshots open within a budget of bytes, and a small one passes those that wait", async (context) => {
+  const { manager, store } = new Fixture();
+  const small = replicaSetId(15);
+  const reading = new Map<number, () => void>();
+  const read = store.snapshots.bind(store);
+  context.mock.method(store, "largestSnapshotBytes", (id: number) => (id === small ? 0 : 12 * MIB));
+  context.mock.method(store, "snapshots", async (id: typeof SET) => {
+    await new Promise<void>((resolve) => reading.set(id, resolve));
+    reading.delete(id);
+    if (id === 11) throw new Error("unreadable");
+    return read(id);
+  });
+  const finish = async (...ids: number[]): Promise<number[]> => {
+    for (const id of ids) reading.get(id)?.();
+    await settle();
+    return [...reading.keys()].sort();
+  };
+
+  const opened = Promise.allSettled([11, 12, 13, 14, small].map((id) => manager.start(specOf(1, replicaSetId(id)))));
+
+  assert.deepEqual(await finish(), [11, 12, small]);
+  assert.deepEqual(await finish(11, small), [12, 13]);
+  assert.deepEqual(await finish(12, 13), [14]);
+  await finish(14);
+  assert.equal((await opened).filter(({ status }) => status === "fulfilled").length, 4);
 });

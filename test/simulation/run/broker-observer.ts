@@ -5,7 +5,8 @@ import { PartitionState } from "../../../src/core/broker/partition/partition-sta
 import { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.js";
 import type { PaceLimits } from "../../../src/core/replica/pace-limits.js";
 import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import type { LocalReplicaManager, ReplicaManagerOptions } from "../../../src/core/replica/replica-manager.js";
+import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
+import type { ReplicaManagerOptions } from "../../../src/core/replica/replica-manager-options.js";
 import type { Committed, Proposal, StateMachine } from "../../../src/core/replica/replica-ports.js";
 import { isDamage } from "../../../src/core/storage/database/database.js";
 import type { Log } from "../../../src/core/storage/log.js";
@@ -20,7 +21,13 @@ import { Violation } from "../checkers/violation.js";
 import { watchLog } from "../checkers/watch-log.js";
 import type { ClusterObserver } from "./cluster-observer.js";
 
-const LOW_PACE_LIMITS: PaceLimits = { directMax: 1, urgentCampaignsMax: 2, idleCampaignsMax: 1, probesMax: 1 };
+const LOW_PACE_LIMITS: PaceLimits = {
+  directMax: 1,
+  urgentCampaignsMax: 2,
+  idleCampaignsMax: 1,
+  probesMax: 1,
+  openingBytesMax: 1,
+};
 
 export interface BrokerObserverOptions {
   readonly cluster: ClusterObserver;
@@ -278,6 +285,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
         await store.saveSnapshot(id, snapshot, keep).catch(this.#writeFailed);
         report(id, (checker, replica) => checker.snapshotsSaved(replica, [snapshot.index, ...keep]));
       },
+      largestSnapshotBytes: (id) => store.largestSnapshotBytes(id),
       logPages: (only) => store.logPages(only),
       hasLogPages: (logKey) => store.hasLogPages(logKey),
       saveLogPages: (logKey, changes) => store.saveLogPages(logKey, changes).catch(this.#writeFailed),

@@ -4,7 +4,7 @@ import { KIB } from "../../../src/base/limits.js";
 import type { ProcessUsage } from "../../../src/base/ports.js";
 import { NEWEST_RELEASE } from "../../../src/base/settings/compatibility.js";
 import type { TierStore } from "../../../src/core/broker/tiers/tiers-port.js";
-import type { ReplicaManagerOptions } from "../../../src/core/replica/replica-manager.js";
+import type { ReplicaManagerOptions } from "../../../src/core/replica/replica-manager-options.js";
 import { type RunningBroker, startBroker } from "../../../src/node/broker.js";
 import type { ReplicaManagerObserver } from "../../../src/node/create-replica-manager.js";
 import { resolve } from "../../../src/node/settings.js";

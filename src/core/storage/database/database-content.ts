@@ -1,6 +1,9 @@
 import { crc32 } from "../../../base/algorithms/crc32.js";
+import { KIB } from "../../../base/limits.js";
 
 const CHECKSUM_BYTES = 4;
+/** The sizes of smaller values are not worth their memory. */
+const LARGE_BYTES_MIN = 64 * KIB;
 const NO_CHECKSUM = Buffer.alloc(CHECKSUM_BYTES);
 
 /** Joins the parts of a value into its stored form: the CRC-32 of its bytes, then the bytes. */
@@ -29,6 +32,7 @@ const prefixOf = (key: string): string => key.slice(0, key.lastIndexOf("/") + 1)
 export class DatabaseContent {
   /** By the prefix of the key, and then by the key. */
   readonly #checksums = new Map<string, Map<string, number>>();
+  readonly #largeBytes = new Map<string, number>();
   #sum = 0;
 
   /** The sum of all checksums. It is a safe integer for up to four million keys. */
@@ -38,6 +42,11 @@ export class DatabaseContent {
 
   checksumOf(key: string): number | undefined {
     return this.#checksums.get(prefixOf(key))?.get(key);
+  }
+
+  /** Returns the size of a value, or 0 if it is small. */
+  largeBytesOf(key: string): number {
+    return this.#largeBytes.get(key) ?? 0;
   }
 
   /** Returns the number of keys directly below `prefix`, which must end with a slash. */
@@ -54,7 +63,9 @@ export class DatabaseContent {
   }
 
   /** Sets the checksum of a key and its value, or removes the key if `checksum` is undefined. */
-  set(key: string, checksum: number | undefined): void {
+  set(key: string, checksum: number | undefined, bytes: number): void {
+    if (bytes >= LARGE_BYTES_MIN) this.#largeBytes.set(key, bytes);
+    else this.#largeBytes.delete(key);
     const prefix = prefixOf(key);
     const below = this.#checksums.get(prefix) ?? new Map<string, number>();
     this.#sum += (checksum ?? 0) - (below.get(key) ?? 0);

@@ -102,6 +102,10 @@ export class LevelStore implements ReplicaStore {
     return oldestFirst.reverse();
   }
 
+  largestSnapshotBytes(id: ReplicaSetId): number {
+    return Math.max(0, ...this.#snapshotKeys(id).map((key) => this.#database.largeBytesOf(key)));
+  }
+
   async saveSnapshot(id: ReplicaSetId, snapshot: Snapshot, keep: readonly LogIndex[]): Promise<void> {
     const kept = new Set([...keep, snapshot.index].map((index) => keys.snapshot(id, index)));
     const removed = this.#snapshotKeys(id).filter((key) => !kept.has(key));

@@ -127,11 +127,16 @@ export class MirroredDatabase {
     });
   }
 
-  /** Returns the keys directly below `prefix`, which must end with a slash, in any order. It reads no disk. */
   has(key: string): boolean {
     return this.#content.checksumOf(key) !== undefined;
   }
 
+  /** See `DatabaseContent`. */
+  largeBytesOf(key: string): number {
+    return this.#content.largeBytesOf(key);
+  }
+
+  /** Returns the keys directly below `prefix`, which must end with a slash, in any order. It reads no disk. */
   keys(prefix: string): string[] {
     return this.#content.keysBelow(prefix);
   }
@@ -184,7 +189,8 @@ export class MirroredDatabase {
     for (const [key, checksum] of checksums) sum += (checksum ?? 0) - (this.#content.checksumOf(key) ?? 0);
     const note = { ...this.#note, sequence: this.#note.sequence + 1, sum };
     await this.#writeToCopies(stored, note);
-    for (const [key, checksum] of checksums) this.#content.set(key, checksum);
+    for (const change of stored)
+      this.#content.set(change.key, checksums.get(change.key), change.type === "put" ? change.value.length : 0);
     this.#note = note;
   }
 

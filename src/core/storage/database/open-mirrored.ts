@@ -150,7 +150,7 @@ async function openCopy(databases: Databases, folder: string, onOpened?: () => P
     for await (const [key, value] of database?.entries("") ?? []) {
       const bytes = decodeValue(value);
       if (bytes === undefined) areValuesRight = false;
-      if (key !== NOTE_KEY) content.set(key, entryChecksum(key, value));
+      if (key !== NOTE_KEY) content.set(key, entryChecksum(key, value), value.length);
       else if (bytes !== undefined) note = JSON.parse(bytes.toString()) as Note;
     }
   } catch {

@@ -140,6 +140,7 @@ export function watchStore(store: ReplicaStore, watcher: DiskWatcher): ReplicaSt
     replicas: () => store.replicas(),
     hardState: (id) => store.hardState(id),
     snapshots: (id, isWanted) => store.snapshots(id, isWanted),
+    largestSnapshotBytes: (id) => store.largestSnapshotBytes(id),
     logPages: (only) => store.logPages(only),
     hasLogPages: (logKey) => store.hasLogPages(logKey),
     get: (key) => store.get(key),

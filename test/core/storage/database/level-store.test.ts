@@ -34,6 +34,23 @@ const [one, two, eleven] = [replicaSetId(1), replicaSetId(2), replicaSetId(11)];
 const namesOf = (calls: readonly { arguments: readonly unknown[] }[]): unknown[] =>
   calls.map((call) => call.arguments[0]);
 
+test("the size of a large snapshot is known before it is read, also after a restart, until it is removed", async () => {
+  const path = fresh();
+  const store = await openLevelStore(path);
+  const kilobytesIn = (open: typeof store) => [one, two].map((id) => Math.floor(open.largestSnapshotBytes(id) / 1_000));
+  await store.saveSnapshot(one, snapshot(1, "x".repeat(200_000)), []);
+  await store.saveSnapshot(one, snapshot(2, "x".repeat(100_000)), [logIndex(1)]);
+  await store.saveSnapshot(two, snapshot(1), []);
+  assert.deepEqual(kilobytesIn(store), [200, 0]);
+  await store.close();
+
+  const again = await openLevelStore(path);
+  assert.deepEqual(kilobytesIn(again), [200, 0]);
+  await again.saveSnapshot(one, snapshot(3), [logIndex(2)]);
+  assert.deepEqual(kilobytesIn(again), [100, 0]);
+  await again.close();
+});
+
 test("replicas, hard states, snapshots and values survive a restart", async () => {
   const path = fresh();
   const store = await openLevelStore(path);
