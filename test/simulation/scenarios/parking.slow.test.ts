@@ -145,6 +145,23 @@ test("the death of a stand-in causes no election, and a broker that has missed r
     await scenario.until(() => rowOf(first, client)?.endOffset === 1);
   }));
 
+test("a broker that has stood in for another forgets its queue groups when that one is back", () =>
+  parking(async (scenario, client) => {
+    await client.queue.create();
+    await client.topic.send(0);
+    await untilParked(scenario, client);
+    await restartAll(scenario);
+    const holders = () => scenario.brokers.filter(({ routing }) => routing?.queues.all.length === 1);
+    const first = await standInOf(scenario, client);
+    first.process?.die();
+    await scenario.sleep(10 * SECOND_MS);
+    assert.ok(holders().includes(await standInOf(scenario, client)));
+    first.start();
+    await scenario.sleep(10 * SECOND_MS);
+    assert.deepEqual(holders(), [first]);
+    assert.equal((await client.queue.describe()).waiting, 1);
+  }));
+
 test("lists show the jobs and lags of a parked partition after a restart, and do not open it", () =>
   parking(async (scenario, client) => {
     const { topic, queue, quire } = client;

@@ -265,6 +265,7 @@ export class LocalQueues implements QueuePartitionOwner {
       this.#queues.get(info.id) ??
       new LocalQueue(info, policy, this.#services, isCompanionGroup(info) ? this.#offerCompanionJobs : undefined);
     this.#queues.set(info.id, queue);
+    this.#parked.noteUse(queue);
     queue.update(info, policy);
     return queue;
   }

@@ -17,11 +17,13 @@ interface Owner {
 export class ParkedQueues {
   readonly #options: Options;
   readonly #owner: Owner;
-  readonly #queues: ReadonlyMap<number, LocalQueue>;
+  readonly #queues: Map<number, LocalQueue>;
   /** The partitions that some `LocalQueue.parked` has. */
   readonly #noted = new Set<ReplicaSetId>();
+  /** The groups that exist only for their rows. A broker stands in for all partitions of another while it is away. */
+  readonly #unused = new WeakSet<LocalQueue>();
 
-  constructor(options: Options, owner: Owner, queues: ReadonlyMap<number, LocalQueue>) {
+  constructor(options: Options, owner: Owner, queues: Map<number, LocalQueue>) {
     this.#options = options;
     this.#owner = owner;
     this.#queues = queues;
@@ -36,9 +38,12 @@ export class ParkedQueues {
     if (found === undefined) return;
     if (row !== undefined) this.#noted.add(id);
     for (const info of queues().groupsOf(found.topic.name)) {
-      if (row === undefined) this.#queues.get(info.id)?.parked.delete(found.partition.partition);
+      if (row === undefined) this.#removeRow(info.id, found.partition.partition);
       else if (this.#owner.policyOf(info) !== undefined) {
+        const known = this.#queues.get(info.id);
+        const isUnused = known === undefined || this.#unused.has(known);
         const queue = this.#owner.groupOf(info);
+        if (isUnused) this.#unused.add(queue);
         queue.parked.set(found.partition.partition, row);
         if (queue.isInUse) view.seekLeader(id);
       }
@@ -48,5 +53,16 @@ export class ParkedQueues {
   seek(queue: LocalQueue): LocalQueue {
     if (queue.parked.size > 0) for (const row of queue.parked.values()) this.#options.view.seekLeader(row.replicaSetId);
     return queue;
+  }
+
+  /** Call it for each group that is handed out, because its user may keep it. */
+  noteUse(queue: LocalQueue): void {
+    this.#unused.delete(queue);
+  }
+
+  #removeRow(group: number, partition: number): void {
+    const queue = this.#queues.get(group);
+    if (queue?.parked.delete(partition) && queue.parked.size === 0 && this.#unused.has(queue))
+      this.#queues.delete(group);
   }
 }

@@ -61,10 +61,16 @@ export class TailCache {
     return this.#blocks.bytes;
   }
 
+  /** The number of logs that may have frames in the ring. */
+  get copiedLogs(): number {
+    return this.#copied.size;
+  }
+
   window(): TailWindow {
     return new TailWindow(this.#ring, this.#blocks, {
       onSynced: (frames) => this.#onSynced(frames),
       onCopied: (window) => this.#copied.add(window),
+      onCleared: (window) => this.#copied.delete(window),
     });
   }
 

@@ -29,6 +29,7 @@ interface TailWindowCallbacks {
   onSynced(frames: SyncedFrames): void;
   /** Called when the window has copied frames to the ring. */
   onCopied(window: TailWindow): void;
+  onCleared(window: TailWindow): void;
 }
 
 /**
@@ -170,6 +171,7 @@ export class TailWindow {
 
   clear(): void {
     this.cut(logIndex(1));
+    this.#callbacks.onCleared(this);
   }
 
   /**

@@ -239,7 +239,8 @@ async function report(
   const isCurrent = (): boolean => queues.view.version >= versionMin;
   if (!isCurrent()) await awaitView(routing, call.remainingMs(), call.signal, isCurrent);
   const reports: QueueReport[] = [];
-  for (const queue of queues.all) if (groups.includes(queue.info.id)) reports.push(await reportOf(queue));
+  const wanted = new Set(groups);
+  for (const queue of queues.all) if (wanted.has(queue.info.id)) reports.push(await reportOf(queue));
   return reports;
 }
 

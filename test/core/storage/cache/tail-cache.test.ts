@@ -34,6 +34,15 @@ test("the oldest frames leave the shared budget first, whichever log they belong
   assert.deepEqual([a.size, a.oldest, b.size], [0, undefined, 40]);
 });
 
+test("the cache forgets a closed log at once, although its frames stay in the ring", () => {
+  const cache = new TailCache(40 * BYTES, STOPPED_CLOCK);
+  const window = cache.window();
+  for (const frame of thousand(1, 20)) write(window, [frame]);
+  assert.equal(cache.copiedLogs, 1);
+  window.clear();
+  assert.equal(cache.copiedLogs, 0);
+});
+
 test("an outline of copied frames omits their bodies, which still count towards the limit", () => {
   const window = new TailCache(40 * BYTES, STOPPED_CLOCK).window();
   for (const frame of thousand(1, 30)) write(window, [frame]);
