@@ -3,6 +3,7 @@
 import asyncio
 import subprocess
 import sys
+import time
 from collections.abc import AsyncIterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
@@ -78,6 +79,15 @@ def test_errors_have_the_reason_and_details_of_the_broker(quire: quiremq.Client,
     topic.create(if_not_exists=True)
     with pytest.raises(QuireError, match="PARTITION_NOT_FOUND"):
         topic.send(1, partition=3)
+
+
+def test_a_limit_is_reported_at_once_unless_the_broker_names_a_pause() -> None:
+    retries, error = Retries(time.monotonic() + PATIENCE_SECONDS), transient("QUOTA_EXCEEDED", "too many topics")
+    with pytest.raises(QuireError, match="too many topics"):
+        asyncio.run(retries.pause(error))
+    error.retry_after = 0.001
+    asyncio.run(retries.pause(error))
+    assert retries.failures == 1
 
 
 def test_wrong_arguments_are_refused_before_anything_is_sent(topic: Topic[Any]) -> None:

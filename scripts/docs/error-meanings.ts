@@ -71,7 +71,8 @@ export const ERROR_MEANINGS: Readonly<Record<Reason, string>> = {
   THROTTLED:
     "The broker has too many requests or bytes in progress, either in total or for the batch's priority. If " +
     "`quota` is set, the caller has exceeded that limit of its quota, and the call cannot wait.",
-  QUOTA_EXCEEDED: "The cluster has reached a limit, for example for consumer groups or partitions.",
+  QUOTA_EXCEEDED:
+    "The cluster has reached a limit, for example for consumer groups or partitions. The clients retry only if the broker names a pause.",
   DISK_FULL: "The disks of too many replicas are nearly full.",
   QUEUE_FULL:
     "The topic is an AMQP queue that has reached its length limit. Nothing was written; `positions` lists the " +

@@ -25,6 +25,13 @@ export function retryDelayMs(attempt: number, delays: RetryDelays, random: Rando
 /** Returns whether a request that changes nothing can be retried after `error`. */
 export const mayRetryRead = (error: QuireError): boolean => error.retry !== "never";
 
+/**
+ * Whether a limit has refused something new, and the broker expects no room without an operator. A caller that waits is
+ * told at once. A stream that has worked goes on trying.
+ */
+export const isAtLimit = ({ reason, retryAfterMs }: QuireError): boolean =>
+  reason === "QUOTA_EXCEEDED" && retryAfterMs === undefined;
+
 /** Pauses that double with each failure, without jitter. */
 export class Backoff {
   readonly #msMin: number;

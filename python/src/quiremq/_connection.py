@@ -115,7 +115,9 @@ class Retries:
             self.failures = 0
         self._working_since = float("inf")
         delay = max(min(error.retry_after, 10), min(1, 0.02 * 2 ** min(self.failures, 10)) * random.uniform(0.5, 1))
-        if not error.is_retryable or time.monotonic() + delay >= self.deadline:
+        # Without a pause, the broker expects no room unless an operator makes some.
+        is_at_limit = error.reason == "QUOTA_EXCEEDED" and error.retry_after == 0 and self.deadline < float("inf")
+        if not error.is_retryable or is_at_limit or time.monotonic() + delay >= self.deadline:
             raise error
         self.failures += 1
         # A stream retries without a limit, so a long outage must become visible.

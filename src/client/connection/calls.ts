@@ -1,5 +1,5 @@
 import { GrpcStatus, QuireError, toQuireError } from "../../base/errors.js";
-import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
+import { isAtLimit, mayRetryRead, retryDelayMs } from "../../base/retry.js";
 import { abortable, pause, withAnySignal } from "../../base/waiting.js";
 import { callUnary } from "../../wire/call.js";
 import type { Init } from "../../wire/messages/messages.js";
@@ -189,7 +189,7 @@ export class Calls {
         const delayMs =
           isUnreachable(error) && attempt < addresses.length ? 0 : retryDelayMs(attempt, this.#options, random, error);
         const clearest = clearerError(previousError, error, { isSent, isChange: onOutcomeUnknown !== undefined });
-        if (!mayRetryRead(error) || clock.monotonicMs() + delayMs >= deadlineMs) {
+        if (!mayRetryRead(error) || isAtLimit(error) || clock.monotonicMs() + delayMs >= deadlineMs) {
           throw onOutcomeUnknown !== undefined && isSent && isGrpcLimit(error) ? outcomeUnknown(error) : clearest;
         }
         previousError = clearest;

@@ -3,7 +3,7 @@ import { QuireError, toQuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Clock, Random, Timer } from "../../base/ports.js";
 import { filterIgnored } from "../../base/refusals.js";
-import { retryDelayMs } from "../../base/retry.js";
+import { isAtLimit, retryDelayMs } from "../../base/retry.js";
 import { abortable, pause } from "../../base/waiting.js";
 import { openBidi } from "../../wire/call.js";
 import type { JoinRequest, JoinResponse, OwnedPartitionMessage } from "../../wire/generated/messages.js";
@@ -77,6 +77,7 @@ export class GroupMember {
   #stream = 0;
   #call: Call | undefined;
   #isJoined = false;
+  #hasEverJoined = false;
   #isLeaving = false;
   /** The address of the coordinator to try next, if a broker has named it. */
   #coordinator: string | undefined;
@@ -230,6 +231,7 @@ export class GroupMember {
     switch (response.step) {
       case "entered": {
         this.#isJoined = true;
+        this.#hasEverJoined = true;
         this.#failuresInRow = 0;
         this.#redirectsInRow = 0;
         if (this.#isLeaving) this.#call?.write({ step: "leave", leave: {} });
@@ -272,7 +274,7 @@ export class GroupMember {
       this.#unconfirmed = [];
       this.#failuresInRow += 1;
       this.#onEvent({ type: "fenced", error: toErrorMessage(error) });
-    } else if (error.retry === "never") {
+    } else if (error.retry === "never" || (isAtLimit(error) && !this.#hasEverJoined)) {
       return this.#end(error);
     } else {
       this.#failuresInRow += 1;

@@ -1,4 +1,5 @@
 import { type QuireError, toQuireError } from "../../base/errors.js";
+import { isAtLimit } from "../../base/retry.js";
 import { produceService } from "../../wire/services.js";
 import type { Calls } from "../connection/calls.js";
 import type { ClientOptions } from "../options/connect-options.js";
@@ -83,7 +84,7 @@ export class ProducerIdentity {
       this.#events.onKnown();
     } catch (thrown) {
       this.#error = toQuireError(thrown);
-      if (this.#error.retry === "never") this.#events.onRefused(this.#error);
+      if (this.#error.retry === "never" || isAtLimit(this.#error)) this.#events.onRefused(this.#error);
     } finally {
       this.#requesting = undefined;
     }

@@ -181,5 +181,7 @@ const tooManyMembers = (group: string, members: number): QuireError =>
     `group ${group} would have ${members} members; the limit is ${limits.membersPerGroup}: use fewer consumers`,
     {
       details: { group, members, limit: limits.membersPerGroup },
+      // The sessions of a former process may still count.
+      retryAfterMs: 1_000,
     },
   );
