@@ -8,6 +8,7 @@ import { coldBrokers, goClients, likeForLike } from "./loads/go-clients.js";
 import { delayedJobs, flows, jobs } from "./loads/jobs.js";
 import { type KafkaLoad, onKafka, onQuire } from "./loads/kafka-brokers.js";
 import { javaClients, javaTools } from "./loads/kafka-clients.js";
+import { machines } from "./loads/machines.js";
 import { manyClients } from "./loads/many-clients.js";
 import { manyQueues } from "./loads/many-queues.js";
 import { mqttFanOut, mqttFleet, mqttIdle, mqttPairs, mqttPublish } from "./loads/mqtt.js";
@@ -225,6 +226,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
       title: "Partitions with one record each rest, and all brokers are killed and started (default: 50,000)",
       load: parkedPartitions,
     },
+    machines: { title: "The same load on three machines with one process each, and with four", ...machines },
     "many-queues": {
       title: "AMQP queues are declared and get fan-out messages, beside a bystander (default: 2,000)",
       ...manyQueues,

@@ -14,8 +14,9 @@ import { AT_ONCE, type Trials } from "./trial.js";
 const OWN_CONNECTIONS_MAX = 20;
 const STREAMS_PER_CONNECTION = 1_000;
 
+/** Without the scheme, each channel gets a resolver, which holds a file open in some builds of Node. */
 const connectTo = ({ local }: Cluster) =>
-  dial(local.addresses[0] ?? "", { ...clientChannelOptions, "grpc.use_local_subchannel_pool": 1 });
+  dial(`ipv4:${local.addresses[0]}`, { ...clientChannelOptions, "grpc.use_local_subchannel_pool": 1 });
 
 /** The restart ends the streams that stay open. */
 const ignore = (): void => {};
