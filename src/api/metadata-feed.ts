@@ -5,7 +5,7 @@ import type { ClusterView, ViewChange } from "../core/cluster/view.js";
 import type { WatchMetadataResponse } from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import { brokerMetadata, type MetadataParts, metadataDelta } from "./metadata-messages.js";
-import { allTopics, type TopicPage, topicPage } from "./metadata-pages.js";
+import { allTopics, snapshotPage, type TopicPage } from "./metadata-pages.js";
 
 /**
  * A message that many WatchMetadata streams can send. It is serialized only once, because all of them send the same
@@ -98,7 +98,7 @@ export class MetadataFeed {
     if (this.#pages.version !== version) this.#pages = { version, byStart: new Map() };
     let shared = this.#pages.byStart.get(after);
     if (shared === undefined) {
-      const page = topicPage(this.#view, allTopics, after);
+      const page = snapshotPage(this.#view, allTopics, after);
       shared = { ...toMessage(page), next: page.next };
       this.#pages.byStart.set(after, shared);
     }

@@ -1,7 +1,7 @@
 /** Divides topics, sorted by name, into pages that each fit into one message. */
 
 import { placeOf } from "../base/algorithms/sorted-names.js";
-import { limits } from "../base/limits.js";
+import { KIB, limits } from "../base/limits.js";
 import type { ClusterView, TopicInfo } from "../core/cluster/view.js";
 import { fitting } from "./response-size.js";
 
@@ -89,4 +89,18 @@ export function topicPage(
     last = name;
   }
   return { topics, missing, next: undefined };
+}
+
+/** The size of a message among several of a stream. One of 3 MiB would keep the broker busy for a quarter of a second. */
+export const SLICE_BYTES = 128 * KIB;
+
+/** Like `topicPage`, for a snapshot: it is one page if it fits into a response, and otherwise has small pages. */
+export function snapshotPage(
+  view: Pick<ClusterView, "topics" | "topic">,
+  selection: Selection,
+  after: string,
+): TopicPage {
+  const whole = after === "" ? topicPage(view, selection, after) : undefined;
+  if (whole !== undefined && whole.next === undefined) return whole;
+  return topicPage(view, selection, after, { bytesMax: SLICE_BYTES });
 }

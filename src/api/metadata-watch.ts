@@ -6,7 +6,7 @@ import type { Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import type { MetadataChange, MetadataFeed, SharedMessage } from "./metadata-feed.js";
 import { bytesOfParts, metadata, metadataDelta } from "./metadata-messages.js";
-import { type Selection, type TopicPage, topicPage } from "./metadata-pages.js";
+import { type Selection, SLICE_BYTES, snapshotPage, type TopicPage } from "./metadata-pages.js";
 import { visibleTopics } from "./security/visible-topics.js";
 
 const WRITE_BYTES_MAX = MIB;
@@ -37,6 +37,7 @@ export class MetadataWatch implements StreamHandler {
   #next: string | undefined = "";
   readonly #unsentTopics = new Set<string>();
   #areBrokersUnsent = false;
+  #isPaused = false;
 
   constructor(edge: Edge, feed: MetadataFeed, selection: Selection, stream: ServerStream<Init<WatchMetadataResponse>>) {
     this.#edge = edge;
@@ -104,11 +105,17 @@ export class MetadataWatch implements StreamHandler {
     return this.#next !== undefined || this.#unsentTopics.size > 0 || this.#areBrokersUnsent;
   }
 
+  /** Sends one message in each turn of the event loop. */
   #catchUp(): void {
-    while (this.#stream.writable && this.#isBehind) {
-      if (this.#next === undefined) this.#sendUnsent();
-      else this.#sendPage(this.#next);
-    }
+    if (this.#isPaused || !this.#stream.writable || !this.#isBehind) return;
+    if (this.#next === undefined) this.#sendUnsent();
+    else this.#sendPage(this.#next);
+    if (!this.#isBehind) return;
+    this.#isPaused = true;
+    this.#edge.clock.soon(() => {
+      this.#isPaused = false;
+      this.#catchUp();
+    });
   }
 
   /** Sends one page of the snapshot. Only the first page is a `snapshot` message. The others are `delta` messages. */
@@ -129,7 +136,7 @@ export class MetadataWatch implements StreamHandler {
       this.#next = page.next;
       this.#write(page);
     } else {
-      const page = topicPage(visibleTopics(view, this.#stream.context), this.#selection, after);
+      const page = snapshotPage(visibleTopics(view, this.#stream.context), this.#selection, after);
       this.#next = page.next;
       for (const { name } of page.topics) this.#seekLeaders(name);
       this.#write(toMessage(page));
@@ -142,7 +149,7 @@ export class MetadataWatch implements StreamHandler {
     let bytes = 0;
     for (const name of this.#unsentTopics) {
       bytes += bytesOfParts(view, { topics: [name], leaders: [] });
-      if (names.length > 0 && bytes > limits.responseBytes) break;
+      if (names.length > 0 && bytes > SLICE_BYTES) break;
       this.#unsentTopics.delete(name);
       names.push(name);
     }

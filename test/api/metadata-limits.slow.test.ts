@@ -24,7 +24,11 @@ test("a client without the library can watch and list 50,000 topics with the lon
   const { snapshot } = await watch.next();
   assert.ok(snapshot.moreTopics);
   add(snapshot.topics);
-  while (watched.length < TOPICS) add((await watch.next()).delta.topics);
+  while (watched.length < TOPICS) {
+    const { topics } = (await watch.next()).delta;
+    assert.ok(topics.length < 500, "the pages of a large snapshot are small, so that other work passes");
+    add(topics);
+  }
   assert.deepEqual(watched, names);
   view.setLeader({ topic: last, partition: 0 }, 2, 7);
   const { delta } = await watch.next();

@@ -153,8 +153,10 @@ export class MetadataWatcher {
    */
   suspect(nodeId: number): void {
     const stream = this.#stream;
-    const { cache, addresses } = this.#parts;
+    const { cache, addresses, options } = this.#parts;
     if (stream === undefined || cache.address(nodeId) !== stream.address || addresses().length < 2) return;
+    // A snapshot of all topics would make the next broker slow too, so a broker that still sends is kept.
+    if (this.#isForAllTopics && stream.silentMs < SILENT_STALLS * options.stallMs) return;
     stream.stop(new QuireError("BROKER_UNREACHABLE", `broker ${nodeId} at ${stream.address} is suspected`));
   }
 

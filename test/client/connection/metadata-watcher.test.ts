@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { type TestContext, test } from "node:test";
+import { silentLogger } from "../../../src/base/ports.js";
 import { MetadataCache } from "../../../src/client/connection/metadata-cache.js";
 import { MetadataWatcher, type MetadataWatcherParts } from "../../../src/client/connection/metadata-watcher.js";
 import type { WatchMetadataRequest } from "../../../src/wire/generated/messages.js";
 import { FakeClock, settle } from "../../support/fake-clock.js";
 
-function watching(context: TestContext) {
+function watching(context: TestContext, addresses = ["b:1"]) {
   const clock = new FakeClock();
   const cache = new MetadataCache(clock);
   const closing = new AbortController();
@@ -18,12 +19,15 @@ function watching(context: TestContext) {
     return answers;
   };
   const watcher = new MetadataWatcher({
-    options: { brokers: ["b:1"], silenceMs: 60_000 },
+    options: { brokers: ["b:1"], silenceMs: 60_000, stallMs: 1_000, logger: silentLogger },
     ports: { clock, random: { below: () => 0 } },
-    connections: { ready: async () => ({ makeServerStreamRequest }), waits: { add: () => () => {} } },
+    connections: {
+      ready: async () => ({ makeServerStreamRequest }),
+      waits: { add: () => () => {}, choose: () => "b:1" },
+    },
     closing: closing.signal,
     cache,
-    addresses: () => ["b:1"],
+    addresses: () => addresses,
     onChange: () => {},
   } as unknown as MetadataWatcherParts);
   return { clock, cache, watcher, requests, answers };
@@ -49,6 +53,28 @@ test("a client that watches all topics forgets the names of deleted ones", async
     { topics: [], namedOnly: false },
     { topics: ["t0", "next"], namedOnly: true },
   ]);
+});
+
+test("a client that watches all topics leaves a suspected broker only once it is silent", async (context) => {
+  const { clock, cache, watcher, requests, answers } = watching(context, ["b:1", "b:2"]);
+  context.mock.method(cache, "address", () => "b:1");
+  for (let at = 0; at <= 10_000; at++) {
+    cache.learn({ name: `t${at}`, topicId: `t${at}`, batchBytesMax: 0, growths: [], partitions: [] });
+    watcher.addTopic(`t${at}`);
+  }
+  const ignore = (): void => {};
+  void watcher.run(ignore, ignore);
+  await settle();
+  const requestsAfterSuspicion = async (silentMs: number): Promise<number> => {
+    answers.emit("data", { change: "heartbeat", heartbeat: {} });
+    clock.advance(silentMs);
+    watcher.suspect(1);
+    await settle();
+    return requests.length;
+  };
+
+  assert.equal(await requestsAfterSuspicion(1_000), 1);
+  assert.equal(await requestsAfterSuspicion(1_300), 2);
 });
 
 test("a topic that is deleted between its lookup and its first snapshot leaves the cache without a further snapshot", async (context) => {
