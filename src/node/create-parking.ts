@@ -40,7 +40,7 @@ export function createParking(context: BrokerContext, parts: Parts): BrokerParki
     settingsKey: () => String(config.retention.limitsSegmentAge),
     clock: context.ports.clock,
     time: disk.time,
-    lane: context.scheduler.background("housekeeping"),
+    lane: context.scheduler.background("parking"),
     logger: context.logger.child({ part: "replica" }),
     metrics,
   };

@@ -13,6 +13,7 @@ export const BACKGROUND_KINDS = [
   "balancing",
   "queues",
   "verification",
+  "parking",
   "statistics",
   "housekeeping",
 ] as const;

@@ -39,6 +39,8 @@ const ROUND_MS_MAX = 1_000;
 const REQUEST_MS = 5_000;
 /** With the largest summaries, a request stays far below the limit of a message. */
 const PARTITIONS_PER_REQUEST = 128;
+/** With this many partitions waiting, parking gets as much time as the clients that open them. */
+const WAITING_AT_FULL_DEBT = 500;
 const SUMMARY_BYTES_MAX = 8_192;
 /** After this many idle times, a partition is parked although there is room for it, which shortens the next start. */
 const LONG_IDLE_TIMES = 100;
@@ -124,7 +126,11 @@ export class Parker {
     const chosen = idle
       .sort((a, b) => Number(cameBack(a)) - Number(cameBack(b)) || a.usedMs - b.usedMs)
       .filter((replica, at) => at < (cameBack(replica) ? forcedShare : share) || replica.usedMs < longAgoMs);
-    while (chosen.length > 0 && this.#mayPark()) await this.#parkAll(chosen.splice(0, PARTITIONS_PER_REQUEST));
+    while (chosen.length > 0 && this.#mayPark()) {
+      lane.owe(chosen.length / WAITING_AT_FULL_DEBT);
+      await this.#parkAll(chosen.splice(0, PARTITIONS_PER_REQUEST));
+    }
+    lane.owe(0);
   }
 
   #mayPark(): boolean {

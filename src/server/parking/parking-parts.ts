@@ -1,5 +1,5 @@
 import type { Clock, ClusterTime, Logger, Metrics } from "../../base/ports.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
+import type { BackgroundLane } from "../../base/scheduler/scheduler.js";
 import type { LocalView } from "../../core/cluster/local-view.js";
 import type { LocalReplicaManager } from "../../core/replica/replica-manager.js";
 import type { Peers } from "../routing/peers/peers.js";
@@ -11,7 +11,7 @@ export interface ParkingParts extends BasisSource {
   readonly peers: Peers;
   readonly clock: Clock;
   readonly time: ClusterTime;
-  readonly lane: Lane;
+  readonly lane: BackgroundLane;
   readonly logger: Logger;
   readonly metrics: Metrics;
 }
