@@ -3,25 +3,25 @@ import type { Leadership, PartitionLeader } from "./view.js";
 
 interface Row {
   readonly term: Term;
-  /** Undefined after the leader of this term has resigned. */
-  readonly nodeId: NodeId | undefined;
-  /** The monotonic time at which this broker learned of the leader or of its resignation. */
+  readonly nodeId: NodeId;
+  /** The monotonic time at which this broker learned of the leader. */
   readonly sinceMs: number;
   /** False while only a follower has named the leader, which may still have to commit an entry of its term. */
   readonly isServing: boolean;
 }
 
 /**
- * The known leader of each replica set. The announcement with the highest term wins. A row is kept after its leader has
- * resigned, so that a late announcement for an older term is ignored.
+ * The known leader of each replica set. The announcement with the highest term wins. The term is kept after its leader
+ * has resigned, so that a late announcement for an older term is ignored.
  */
 export class LeaderTable {
   readonly #rows = new Map<ReplicaSetId, Row>();
+  readonly #resigned = new Map<ReplicaSetId, Term>();
   readonly #ledBy = new Map<NodeId, Set<ReplicaSetId>>();
 
   leader(id: ReplicaSetId): (PartitionLeader & { readonly sinceMs: number }) | undefined {
     const row = this.#rows.get(id);
-    return row?.nodeId === undefined ? undefined : { nodeId: row.nodeId, term: row.term, sinceMs: row.sinceMs };
+    return row && { nodeId: row.nodeId, term: row.term, sinceMs: row.sinceMs };
   }
 
   isServed(id: ReplicaSetId): boolean {
@@ -38,8 +38,10 @@ export class LeaderTable {
    */
   hint(id: ReplicaSetId, nodeId: NodeId, term: Term, nowMs: number): boolean {
     const row = this.#rows.get(id);
-    if (row !== undefined && (row.term > term || (row.term === term && row.nodeId !== undefined))) return false;
-    this.#set(id, { term, nodeId, sinceMs: nowMs, isServing: false });
+    if (row === undefined ? (this.#resigned.get(id) ?? 0) > term : row.term >= term) return false;
+    this.forget(id);
+    this.#rows.set(id, { term, nodeId, sinceMs: nowMs, isServing: false });
+    this.#ledBy.set(nodeId, (this.#ledBy.get(nodeId) ?? new Set<ReplicaSetId>()).add(id));
     return true;
   }
 
@@ -56,10 +58,11 @@ export class LeaderTable {
    * Removes the broker `nodeId` as the leader of a replica set. Does nothing if another leader or a later term is
    * known. Returns whether the known leader has changed.
    */
-  resign(id: ReplicaSetId, nodeId: NodeId, term: Term, nowMs: number): boolean {
+  resign(id: ReplicaSetId, nodeId: NodeId, term: Term): boolean {
     const row = this.#rows.get(id);
     if (row?.nodeId !== nodeId || row.term > term) return false;
-    this.#set(id, { term: row.term, nodeId: undefined, sinceMs: nowMs, isServing: false });
+    this.forget(id);
+    this.#resigned.set(id, row.term);
     return true;
   }
 
@@ -73,11 +76,11 @@ export class LeaderTable {
       const leads = new Set(list.filter((line) => line.leads).map((line) => line.replicaSetId));
       for (const id of [...this.ledBy(from)]) {
         const row = this.#rows.get(id);
-        if (!leads.has(id) && row !== undefined && this.resign(id, from, row.term, nowMs)) changed.push(id);
+        if (!leads.has(id) && row !== undefined && this.resign(id, from, row.term)) changed.push(id);
       }
     }
     for (const { replicaSetId, term, leads } of list) {
-      if (leads ? this.claim(replicaSetId, from, term, nowMs) : this.resign(replicaSetId, from, term, nowMs))
+      if (leads ? this.claim(replicaSetId, from, term, nowMs) : this.resign(replicaSetId, from, term))
         changed.push(replicaSetId);
     }
     return changed;
@@ -86,22 +89,14 @@ export class LeaderTable {
   /** Removes the row of a replica set, for example because the set was deleted. */
   forget(id: ReplicaSetId): void {
     const row = this.#rows.get(id);
-    if (row?.nodeId !== undefined) this.#ledBy.get(row.nodeId)?.delete(id);
+    if (row !== undefined) this.#ledBy.get(row.nodeId)?.delete(id);
+    this.#resigned.delete(id);
     this.#rows.delete(id);
   }
 
   /** Returns all replica sets in the table, including those whose leader has resigned. */
-  ids(): Iterable<ReplicaSetId> {
-    return this.#rows.keys();
-  }
-
-  #set(id: ReplicaSetId, row: Row): void {
-    this.forget(id);
-    this.#rows.set(id, row);
-    if (row.nodeId === undefined) return;
-    const led = this.#ledBy.get(row.nodeId) ?? new Set();
-    led.add(id);
-    this.#ledBy.set(row.nodeId, led);
+  ids(): ReplicaSetId[] {
+    return [...this.#rows.keys(), ...this.#resigned.keys()];
   }
 }
 

@@ -349,7 +349,7 @@ export class LocalView implements ClusterView, GroupsView {
     const nowMs = this.#clock.monotonicMs();
     const leads = role === "leader" && failure === undefined;
     let changed = false;
-    if (!leads) changed = this.#leaders.resign(replicaSetId, this.self, term, nowMs);
+    if (!leads) changed = this.#leaders.resign(replicaSetId, this.self, term);
     if (leads && serving) changed = this.#leaders.claim(replicaSetId, this.self, term, nowMs);
     if (!leads && leader !== null && leader.nodeId !== this.self)
       changed = this.#leaders.hint(replicaSetId, leader.nodeId, leader.term, nowMs) || changed;
@@ -431,7 +431,7 @@ export class LocalView implements ClusterView, GroupsView {
     pending.concernsCluster ||= queueChanges === undefined;
     for (const { topic } of queueChanges ?? []) pending.concerned.add(topic);
     if (!all) return this.#setsChanged(replicaSets);
-    const ids = [...this.#leaders.ids()];
+    const ids = this.#leaders.ids();
     const later = this.#lane === undefined ? [] : ids.splice(SETS_AT_ONCE);
     this.#setsChanged(ids);
     if (later.length > 0) void this.#lane?.each(later, (id) => this.#setsChanged([id]));

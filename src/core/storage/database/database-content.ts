@@ -28,10 +28,13 @@ export const entryChecksum = (key: string, value: Buffer): number =>
 
 const prefixOf = (key: string): string => key.slice(0, key.lastIndexOf("/") + 1);
 
+/** Most prefixes are those of one replica's snapshots, with a single key. A map would take five times the memory. */
+type Checksums = Map<string, number> | { readonly key: string; readonly checksum: number };
+
 /** A summary of a database's content: a checksum of each key and its value, and the sum of all checksums. */
 export class DatabaseContent {
   /** By the prefix of the key, and then by the key. */
-  readonly #checksums = new Map<string, Map<string, number>>();
+  readonly #checksums = new Map<string, Checksums>();
   readonly #largeBytes = new Map<string, number>();
   #sum = 0;
 
@@ -41,7 +44,9 @@ export class DatabaseContent {
   }
 
   checksumOf(key: string): number | undefined {
-    return this.#checksums.get(prefixOf(key))?.get(key);
+    const below = this.#checksums.get(prefixOf(key));
+    if (below instanceof Map) return below.get(key);
+    return below?.key === key ? below.checksum : undefined;
   }
 
   /** Returns the size of a value, or 0 if it is small. */
@@ -51,15 +56,17 @@ export class DatabaseContent {
 
   /** Returns the number of keys directly below `prefix`, which must end with a slash. */
   countOf(prefix: string): number {
-    return this.#checksums.get(prefix)?.size ?? 0;
+    const below = this.#checksums.get(prefix);
+    return below instanceof Map ? below.size : Number(below !== undefined);
   }
 
   keysBelow(prefix: string): string[] {
-    return [...(this.#checksums.get(prefix)?.keys() ?? [])];
+    const below = this.#checksums.get(prefix);
+    return below === undefined ? [] : [...keysOf(below)];
   }
 
   *keys(): Iterable<string> {
-    for (const below of this.#checksums.values()) yield* below.keys();
+    for (const below of this.#checksums.values()) yield* keysOf(below);
   }
 
   /** Sets the checksum of a key and its value, or removes the key if `checksum` is undefined. */
@@ -67,11 +74,15 @@ export class DatabaseContent {
     if (bytes >= LARGE_BYTES_MIN) this.#largeBytes.set(key, bytes);
     else this.#largeBytes.delete(key);
     const prefix = prefixOf(key);
-    const below = this.#checksums.get(prefix) ?? new Map<string, number>();
+    const known = this.#checksums.get(prefix);
+    const below = known instanceof Map ? known : new Map(known && [[known.key, known.checksum]]);
     this.#sum += (checksum ?? 0) - (below.get(key) ?? 0);
     if (checksum === undefined) below.delete(key);
     else below.set(key, checksum);
+    const [only] = below.size === 1 ? below : [];
     if (below.size === 0) this.#checksums.delete(prefix);
-    else this.#checksums.set(prefix, below);
+    else this.#checksums.set(prefix, only === undefined ? below : { key: only[0], checksum: only[1] });
   }
 }
+
+const keysOf = (below: Checksums): Iterable<string> => (below instanceof Map ? below.keys() : [below.key]);
