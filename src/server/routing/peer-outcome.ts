@@ -1,13 +1,18 @@
 /** An answer or a refusal, as JSON between brokers. */
-import { QuireError, type Reason, toRefusal } from "../../base/errors.js";
+import { QuireError, type QuireErrorOptions, type Reason, toRefusal } from "../../base/errors.js";
 
 export type Outcome =
   | { readonly answer: unknown }
-  | { readonly error: { readonly reason: Reason; readonly message: string; readonly details: QuireError["details"] } };
+  | {
+      readonly error: { readonly reason: Reason; readonly message: string } & Pick<
+        QuireErrorOptions,
+        "details" | "retryAfterMs"
+      >;
+    };
 
 export function toOutcome(thrown: unknown): Outcome {
-  const { reason, message, details } = toRefusal(thrown);
-  return { error: { reason, message, details } };
+  const { reason, message, details, retryAfterMs } = toRefusal(thrown);
+  return { error: { reason, message, details, ...(retryAfterMs !== undefined && { retryAfterMs }) } };
 }
 
 export const fromOutcome = (outcome: Outcome): unknown =>

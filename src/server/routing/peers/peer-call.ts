@@ -34,7 +34,7 @@ export interface BrokerCall<Request, Answer> {
   readonly writes: boolean | ((request: Request) => boolean);
   /**
    * From `features.lineCalls` on, a broker's own requests of this kind travel over a line instead of an RPC. Only for
-   * small requests and answers, because all of them share one pipe. A refusal loses its `retryAfterMs` and `fields`.
+   * small requests and answers, because all of them share one pipe. A refusal loses its `fields`.
    */
   readonly isFrequent?: true;
   /**
