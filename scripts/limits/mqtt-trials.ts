@@ -97,8 +97,7 @@ export const MQTT_TRIALS: Trials = {
   "mqtt-mappings": {
     limit: mappingLimits.mappings,
     populate(cluster, count) {
-      // The first one is the default.
-      const topics = Array.from(numbersBelow(count - 1), (at) => cluster.quire.topic(`mapped-${at}`));
+      const topics = Array.from(numbersBelow(count), (at) => cluster.quire.topic(`mapped-${at}`));
       const add = async (at: number): Promise<void> => {
         await cluster.quire.topic(`mapped-${at}`).create({ partitions: 1 });
         await cluster.quire.mqtt().map(`mapped-${at}/#`, `mapped-${at}`);

@@ -65,7 +65,7 @@ export interface PageSize {
 
 /**
  * Returns the page of the selected topics that begins after the name `after`, which is empty for the first page. A page
- * fits into a response, unless its only topic is too large.
+ * fits into a response, unless its only topic is too large. `view.topic` may hide some of `view.topics`.
  */
 export function topicPage(
   view: Pick<ClusterView, "topics" | "topic">,
@@ -82,6 +82,7 @@ export function topicPage(
     const { name } = found[at] as { readonly name: string };
     if (name === after) continue;
     const topic = view.topic(name);
+    if (topic === undefined && selection === undefined) continue;
     bytes += topic === undefined ? name.length : bytesOfTopic(topic);
     if (last !== after && (bytes > bytesMax || topics.length >= topicsMax)) return { topics, missing, next: last };
     if (topic === undefined) missing.push(name);
@@ -94,13 +95,9 @@ export function topicPage(
 /** The size of a message among several of a stream. One of 3 MiB would keep the broker busy for a quarter of a second. */
 export const SLICE_BYTES = 128 * KIB;
 
-/** Like `topicPage`, for a snapshot: it is one page if it fits into a response, and otherwise has small pages. */
-export function snapshotPage(
+/** Like `topicPage`, for a snapshot. Its first page is large, because clients notice deleted topics only there. */
+export const snapshotPage = (
   view: Pick<ClusterView, "topics" | "topic">,
   selection: Selection,
   after: string,
-): TopicPage {
-  const whole = after === "" ? topicPage(view, selection, after) : undefined;
-  if (whole !== undefined && whole.next === undefined) return whole;
-  return topicPage(view, selection, after, { bytesMax: SLICE_BYTES });
-}
+): TopicPage => topicPage(view, selection, after, after === "" ? {} : { bytesMax: SLICE_BYTES });

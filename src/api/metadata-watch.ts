@@ -136,7 +136,13 @@ export class MetadataWatch implements StreamHandler {
       this.#next = page.next;
       this.#write(page);
     } else {
-      const page = snapshotPage(visibleTopics(view, this.#stream.context), this.#selection, after);
+      // Filtering the whole list for each page would take quadratic time.
+      const visible = visibleTopics(view, this.#stream.context);
+      const page = snapshotPage(
+        { topics: () => view.topics(), topic: (name) => visible.topic(name) },
+        this.#selection,
+        after,
+      );
       this.#next = page.next;
       for (const { name } of page.topics) this.#seekLeaders(name);
       this.#write(toMessage(page));
