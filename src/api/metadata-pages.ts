@@ -92,7 +92,7 @@ export function topicPage(
   return { topics, missing, next: undefined };
 }
 
-/** The size of a message among several of a stream. One of 3 MiB would keep the broker busy for a quarter of a second. */
+/** The size of a message among several of a stream. One of 3 MiB would keep the broker busy for 250 ms. */
 export const SLICE_BYTES = 128 * KIB;
 
 /** Like `topicPage`, for a snapshot. Its first page is large, because clients notice deleted topics only there. */

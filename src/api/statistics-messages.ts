@@ -103,6 +103,7 @@ export function partitionMessage(
   const known = {
     partition: info.partition,
     leaderNodeId: shownLeader(view, info.replicaSetId)?.nodeId ?? 0,
+    parked: view.standIn?.(info.replicaSetId) !== undefined,
     replicaNodeIds: nodeIds,
     targetNodeIds: info.move?.target ?? [],
     incompleteNodeIds: nodeIds.filter((nodeId) => down.includes(nodeId) || report?.incompleteNodeIds.includes(nodeId)),

@@ -9,7 +9,6 @@ import { Unparker } from "../server/parking/unparker.js";
 import type { Routing } from "../server/routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
 import type { ControlPlane } from "./create-control-plane.js";
-import type { BrokerStatistics } from "./create-statistics.js";
 
 interface Parts {
   readonly view: LocalView;
@@ -19,7 +18,6 @@ interface Parts {
   readonly controlPlane: ControlPlane;
   readonly dataPlane: LocalDataPlane;
   readonly routing: Routing;
-  readonly statistics: BrokerStatistics;
 }
 
 export interface BrokerParking {
@@ -47,7 +45,6 @@ export function createParking(context: BrokerContext, parts: Parts): BrokerParki
   const parker = new Parker({
     ...shared,
     dataPlane: parts.dataPlane,
-    lags: parts.statistics.lags,
     targetOf: (id) => metadata.state.targetOf(id),
     settings: {
       get openReplicasMax() {

@@ -40,6 +40,7 @@ interface Described {
   /** The configurations from Kafka clients that have no setting of their own, such as `compression.type`. */
   readonly kafkaConfigs: Readonly<Record<string, string>>;
   readonly partitions: readonly (TopicDescription["partitionStates"][number] & {
+    readonly parked?: true;
     readonly earliest: number | undefined;
     readonly latest: number | undefined;
   })[];
@@ -48,8 +49,20 @@ interface Described {
 async function describe(quire: Quire, name: string): Promise<Described> {
   const found = quire.topic(name);
   const topic = await found.describe({ replicaStates: true });
+  // A request for the offsets of a parked partition would open it.
+  const reported = await quire
+    .statistics()
+    .partitions(name)
+    .catch(() => []);
+  const parked = new Map(reported.filter((each) => each.parked).map((each) => [each.partition, each]));
+  const open = {
+    partitions: topic.partitionStates.flatMap(({ partition }) => (parked.has(partition) ? [] : partition)),
+  };
   // While a partition has no leader, the offsets are unknown. The rest of the description is then shown without them.
-  const [earliest, latest] = await Promise.all([found.offsets("earliest"), found.offsets("latest")]).catch(() => []);
+  const [earliest, latest] =
+    open.partitions.length === 0
+      ? []
+      : await Promise.all([found.offsets("earliest", open), found.offsets("latest", open)]).catch(() => []);
   // Only the controller is asked for them, and the rest is most useful while there is none.
   const configs = await (await quire.backupCalls()).kafkaConfigs(name).catch(() => ({}));
   return {
@@ -58,8 +71,9 @@ async function describe(quire: Quire, name: string): Promise<Described> {
     tiers: topic.settings.tiered === undefined ? undefined : await tierStatusOf(quire, name),
     partitions: topic.partitionStates.map((state) => ({
       ...state,
-      earliest: earliest?.get(state.partition),
-      latest: latest?.get(state.partition),
+      ...(parked.has(state.partition) && { parked: true }),
+      earliest: earliest?.get(state.partition) ?? parked.get(state.partition)?.earliest,
+      latest: latest?.get(state.partition) ?? parked.get(state.partition)?.latest,
     })),
   };
 }
@@ -93,9 +107,9 @@ function textOf({ topic, partitions, tiers, kafkaConfigs }: Described): string {
         "LATEST",
         ...(topic.growths ? ["PARENT"] : []),
       ],
-      partitions.map(({ partition, leader, term, replicas, target, replicaStates, earliest, latest }) => [
+      partitions.map(({ partition, leader, parked, term, replicas, target, replicaStates, earliest, latest }) => [
         partition,
-        leader ?? "none",
+        `${leader ?? "none"}${parked ? " (parked)" : ""}`,
         term,
         `${replicas.join(",")}${target === undefined ? "" : ` -> ${target.join(",")}`}`,
         completeText(replicaStates),

@@ -46,6 +46,8 @@ export interface PartitionStatistics {
   readonly partition: number;
   /** The node id of the leader. Undefined if it is unknown. */
   readonly leaderNodeId: number | undefined;
+  /** Present while the partition is parked. `leaderNodeId` then names the broker that stands in for the leader. */
+  readonly parked?: true;
   /** Present while the partition moves: the node ids of the brokers that have its replicas afterwards. */
   readonly targetNodeIds?: readonly number[];
   /** The node ids of the brokers that have a replica. The first one is the preferred leader. */
@@ -113,6 +115,7 @@ export function partitionStatistics(message: PartitionStatisticsMessage): Partit
   return {
     partition,
     leaderNodeId: leaderNodeId === 0 ? undefined : leaderNodeId,
+    ...(message.parked && { parked: true }),
     replicaNodeIds,
     ...(message.targetNodeIds.length > 0 && { targetNodeIds: message.targetNodeIds }),
     traffic: known?.traffic ?? undefined,

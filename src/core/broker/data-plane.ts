@@ -27,8 +27,14 @@ import type {
   TimeFrom,
 } from "./data-plane-port.js";
 import { RecordTimes } from "./formats/record-times.js";
-import type { CommittedOffset, CommittedOffsetQuery, OffsetCommit } from "./group-offsets/group-offsets-port.js";
+import type {
+  CommittedOffset,
+  CommittedOffsetQuery,
+  OffsetCommit,
+  ShownOffsetQuery,
+} from "./group-offsets/group-offsets-port.js";
 import { LocalGroupOffsets } from "./group-offsets/local-group-offsets.js";
+import { type ParkedOffsetOptions, parkedOffset } from "./group-offsets/parked-offsets.js";
 import { fenceRefusal } from "./growth/fence-refusal.js";
 import { answerFence, type FenceAnswer, type FenceRequest } from "./growth/fence-writer.js";
 import type { KafkaInstance, KafkaWriter } from "./kafka-transactions/id-steps.js";
@@ -119,6 +125,7 @@ export class LocalDataPlane implements DataPlane {
   readonly #readCopy: ReadCopyOptions;
   readonly #writeCopy: WriteCopyOptions;
   readonly #groupOffsets: LocalGroupOffsets;
+  readonly #parkedOffsets: ParkedOffsetOptions;
   readonly #list: ListOptions;
   readonly #referrals: Pick<DataPlaneOptions, "view" | "replicaOf">;
   readonly #confirm: ConfirmOptions;
@@ -175,6 +182,7 @@ export class LocalDataPlane implements DataPlane {
       traffic: this.traffic,
     };
     this.#groupOffsets = new LocalGroupOffsets({ ...shared, groups, time: options.time });
+    this.#parkedOffsets = options;
     this.transactions = new LocalTransactions({
       ...options,
       ...this.#confirm,
@@ -276,7 +284,9 @@ export class LocalDataPlane implements DataPlane {
     writer: Omit<KafkaWriter, keyof KafkaInstance>,
     done: (outcome: ProduceResult | Error) => void,
   ): void {
-    produceInTransaction(this.#produce, this.#appendTimes, request, writer, done);
+    this.#parkedBatches.produce(request, done, {
+      produce: (held, answer) => void produceInTransaction(this.#produce, this.#appendTimes, held, writer, answer),
+    });
   }
 
   fence(request: FenceRequest): Promise<FenceAnswer> {
@@ -352,6 +362,10 @@ export class LocalDataPlane implements DataPlane {
 
   committedOffset(query: CommittedOffsetQuery): Promise<CommittedOffset> {
     return this.#groupOffsets.committedOffset(query);
+  }
+
+  parkedOffset(query: ShownOffsetQuery): CommittedOffset | undefined {
+    return parkedOffset(this.#parkedOffsets, query);
   }
 
   /**

@@ -1,6 +1,8 @@
+import { groupBy } from "../../base/algorithms/group-by.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
-import type { ClusterView } from "./view.js";
+import { standsIn } from "./shown-leader.js";
+import type { ClusterView, TopicPartition } from "./view.js";
 
 /** An election among open replicas takes milliseconds. After this time, a request meets the usual refusals. */
 const WAIT_MS_MAX = 2_000;
@@ -31,4 +33,31 @@ export function untilUnparked(
       if (awaited.length === 0) end();
     }, topic);
   });
+}
+
+/**
+ * Waits for the leaders of the partitions for which this broker stands in. A client that was sent here would take a
+ * refusal for a failure. Undefined if there are none.
+ */
+export function untilOwnUnparked(
+  parts: { readonly view: ClusterView; readonly clock: Clock },
+  partitions: readonly TopicPartition[],
+): Promise<unknown> | undefined {
+  const { view } = parts;
+  if (view.hasParked !== true) return undefined;
+  const own = partitions.flatMap((at) => {
+    const id = view.partition(at)?.replicaSetId;
+    return id !== undefined && standsIn(view, id) ? { topic: at.topic, id } : [];
+  });
+  if (own.length === 0) return undefined;
+  const byTopic = [...groupBy(own, ({ topic }) => topic)];
+  return Promise.all(
+    byTopic.map(([topic, some]) =>
+      untilUnparked(
+        parts,
+        topic,
+        some.map(({ id }) => id),
+      ),
+    ),
+  );
 }

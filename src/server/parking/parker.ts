@@ -4,6 +4,7 @@ import { features, supports } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
 import type { Counter, Timer } from "../../base/ports.js";
 import type { LocalDataPlane } from "../../core/broker/data-plane.js";
+import { parkedLagsOf } from "../../core/broker/group-offsets/parked-offsets.js";
 import { encodeSummary } from "../../core/broker/partition/parked-summary.js";
 import { PartitionState } from "../../core/broker/partition/partition-state.js";
 import { reportsOfPartition } from "../../core/broker/queues/queue-report.js";
@@ -17,14 +18,12 @@ import type { LocalReplica } from "../../core/replica/replica.js";
 import type { Parking } from "../../core/replica/replica-ports.js";
 import { brokersOnly } from "../routing/needs.js";
 import type { AskBroker } from "../routing/peers/peer-call.js";
-import type { GroupLags } from "../statistics/group-lags.js";
 import { Comebacks } from "./comebacks.js";
 import { basisOf } from "./parking-basis.js";
 import { LEAD_MS, type ParkingParts } from "./parking-parts.js";
 
 export interface ParkerOptions extends ParkingParts {
-  readonly dataPlane: Pick<LocalDataPlane, "isWatched" | "queues">;
-  readonly lags: Pick<GroupLags, "summarize">;
+  readonly dataPlane: Pick<LocalDataPlane, "isWatched" | "queues" | "leaderships">;
   readonly targetOf: (id: ReplicaSetId) => TargetConfiguration | undefined;
   /** `openReplicasMax` changes with the cluster's compatibility. */
   readonly settings: { readonly openReplicasMax: number; readonly idleMs: number };
@@ -192,7 +191,7 @@ export class Parker {
 
   /** Returns undefined if the partition must stay open. */
   async #rowOf(leader: LocalReplica): Promise<Parking | undefined> {
-    const { dataPlane, lags, clock, time, settings } = this.#options;
+    const { dataPlane, clock, time, settings } = this.#options;
     const basis = basisOf(this.#options, leader.replicaSetId);
     if (basis === undefined || !leader.serving) return undefined;
     const groups = dataPlane.queues.reconciled(leader);
@@ -202,9 +201,10 @@ export class Parker {
     const row = { term, lastIndex: log.lastIndex, startOffset: earliestOffset(leader), endOffset, logBytes: log.bytes };
     const atMs = clock.wallMs();
     // After a failed read, the partition stays open, where its damage is handled.
-    const counted = await Promise.all([lags.summarize(leader), groups && reportsOfPartition(groups)]).catch(
-      () => undefined,
-    );
+    const counted = await Promise.all([
+      parkedLagsOf(dataPlane.leaderships, leader, atMs),
+      groups && reportsOfPartition(groups),
+    ]).catch(() => undefined);
     if (counted === undefined) return undefined;
     const [ofConsumers, queues = []] = counted;
     const summary = encodeSummary({ atMs, lags: ofConsumers, queues });

@@ -13,6 +13,7 @@ import { ProducerIds } from "./producer-ids.js";
 import { defineQueueCalls } from "./queues/queue-calls.js";
 import type { ConnectBroker } from "./remote-broker.js";
 import type { LocalBroker, Routing } from "./routing.js";
+import { defineParkedOffsets } from "./shown-offsets.js";
 import { defineMemberLines } from "./streams/consume/member-lines.js";
 import { Feeds } from "./streams/follow/feeds.js";
 import type { RemoteReads } from "./streams/follow/partition-read.js";
@@ -99,6 +100,9 @@ export function createRouting(
     get transactionCalls() {
       return transactionCalls;
     },
+    get parkedOffsets() {
+      return parkedOffsets;
+    },
     get fenceDistances() {
       return fenceDistances;
     },
@@ -118,6 +122,7 @@ export function createRouting(
   const controllerCalls = defineControllerCalls(routing);
   const queueCalls = defineQueueCalls(routing);
   const transactionCalls = defineTransactionCalls(routing);
+  const parkedOffsets = defineParkedOffsets(routing);
   const fenceDistances = defineFenceDistances(routing);
   const askFence = defineAskFence(routing);
   const memberLines = defineMemberLines(routing);

@@ -20,6 +20,7 @@ import { committedOffsets } from "./group-offsets.js";
 import { newestGroup } from "./newest-group.js";
 import type { GroupOffset } from "./request-types.js";
 import type { Routing } from "./routing.js";
+import { shownOffsets } from "./shown-offsets.js";
 
 /** A text that sorts after every member id and every topic name. */
 const END = "~";
@@ -174,8 +175,9 @@ async function describePartitions(
   const queries = partitions.map(({ topic, partition }) => ({ topic, partition, group: group.name, owner: undefined }));
   // These queries are new requests. They may be forwarded to the leaders of the partitions even if another broker
   // forwarded the request for the description.
+  const call = { ...context, forwarded: false };
   const [offsets, waits] = await Promise.all([
-    committedOffsets(routing, queries, { ...context, forwarded: false }),
+    shownOffsets(routing, queries, (others) => committedOffsets(routing, others, call), call),
     findWaits(routing, partitions, { group }, context),
   ]);
   return partitions.map(({ topic, partition, id }, i): DescribedPartition => {

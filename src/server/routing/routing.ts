@@ -24,6 +24,7 @@ import type { Dial } from "./peers/lines.js";
 import type { Peers } from "./peers/peers.js";
 import type { ProducerIds } from "./producer-ids.js";
 import type { QueueCalls } from "./queues/queue-calls.js";
+import type { AskParkedOffsets } from "./shown-offsets.js";
 import type { Feeds } from "./streams/follow/feeds.js";
 import type { OpenWorkChannel } from "./streams/work/work-channel.js";
 import type { Writer } from "./streams/write/writer.js";
@@ -68,6 +69,7 @@ export interface Routing extends LocalBroker {
   readonly queueCalls: QueueCalls;
   readonly transactionCalls: TransactionCalls;
   readonly fenceDistances: AskFenceDistances;
+  readonly parkedOffsets: AskParkedOffsets;
   readonly askFence: AskFence;
   /** Opens the line of a group member to its coordinator. */
   readonly memberLines: Dial;

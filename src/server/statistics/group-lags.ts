@@ -8,7 +8,7 @@ import type { GroupOffset } from "../../core/broker/group-offsets/group-offset-t
 import { GroupOffsetWriter } from "../../core/broker/group-offsets/group-offset-writer.js";
 import { isDeletedGroup } from "../../core/broker/group-offsets/group-owners.js";
 import type { ModuleLeaderships } from "../../core/broker/partition/module-leaderships.js";
-import { type ParkedLag, summaryOf } from "../../core/broker/partition/parked-summary.js";
+import { summaryOf } from "../../core/broker/partition/parked-summary.js";
 import {
   abortedOffsets,
   compactedOffset,
@@ -155,28 +155,13 @@ export class GroupLags {
     return { groups, reported, partitions: partitions.length > PARTITION_LAGS_MAX ? [] : partitions };
   }
 
-  /** Returns the places of all groups in a partition that is about to be parked. @throws the error of a read */
-  async summarize(replica: Replica): Promise<ParkedLag[]> {
-    const writer = this.#options.leaderships.ifUsed(replica, GroupOffsetWriter);
-    const nowMs = this.#options.clock.wallMs();
-    const lags: ParkedLag[] = [];
-    for (const [group, { offset: committed = 0, generation, committedMs }] of [...(writer?.table.entries() ?? [])]) {
-      const next = offset(Math.max(committed, earliestOffset(replica)));
-      const end = readableOffset(replica);
-      const lagRecords = next < end ? end - next - countAbsent(replica, next, end) : 0;
-      const acceptedMs = lagRecords === 0 ? undefined : (await writer?.times.at(next, end))?.acceptedMs;
-      lags.push({ group, generation, lagRecords, next, movedMs: committedMs || nowMs, acceptedMs });
-    }
-    return lags;
-  }
-
   #addParked(parked: ParkedReplica, into: Measurement): void {
     const { view, groups, clock } = this.#options;
     const { replicaSetId: id, parking } = parked;
     const at = parking.summary?.includes('"lags":[{') && standsIn(view, id) ? view.partitionOf(id) : undefined;
     if (at === undefined) return;
-    for (const { group, generation, lagRecords, ...place } of summaryOf(parked)?.lags ?? []) {
-      if (isDeletedGroup(groups, group, generation)) continue;
+    for (const { group, generation, lagRecords, isAssumed, ...place } of summaryOf(parked)?.lags ?? []) {
+      if (isAssumed || isDeletedGroup(groups, group, generation)) continue;
       const row = into.rowOf(at.topic.name, group);
       row.isRead ||= groups.group(group)?.owners.has(id) === true;
       row.lagRecords += lagRecords;

@@ -5,6 +5,7 @@ import type { CreateTopicOptions, Topic } from "../../../src/client/index.js";
 import { storedEntriesOf } from "../checkers/stored-files.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { assertBetween, GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import { newBackups } from "./tier-backups.js";
 
 const MINUTE_MS = 60 * SECOND_MS;
 const FLAGS = { "parking-open-replicas-max": "0", "parking-idle-ms": "1000" };
@@ -184,12 +185,38 @@ test("lists show the jobs and lags of a parked partition after a restart, and do
       groups.map(({ lagRecords }) => lagRecords),
       [1],
     );
+    const [place] = (await quire.groups().describe("readers")).partitions;
+    assert.deepEqual([place?.committed, place?.lag], [3, 1]);
+    assert.ok((place?.lagMs ?? 0) > 20 * SECOND_MS);
     const { items: queues } = await quire.statistics().queues();
     assert.deepEqual(
       queues.map((each) => each.waiting),
       [4],
     );
     assert.deepEqual(rowOf(scenario.brokers[0], client), row);
+  }));
+
+test("a restored topic is parked, and keeps its records", () =>
+  parking(async (scenario, client) => {
+    const backups = newBackups();
+    await client.queue.create();
+    await client.topic.sendAll([0, 1]);
+    await untilParked(scenario, client);
+    await backups.backUp(client);
+    await client.topic.delete();
+    await backups.restore(client);
+    await untilParked(scenario, client);
+    assert.equal((await client.queue.describe()).waiting, 2);
+    assert.deepEqual(await valuesOf(client.topic), [0, 1]);
+  }));
+
+test("a partition is parked when its transactions have ended", () =>
+  parking(async (scenario, client) => {
+    for (const value of [0, 1]) {
+      await client.quire.transaction((tx) => void tx.send(client.topic, value));
+      await untilParked(scenario, client);
+    }
+    assert.deepEqual(await valuesOf(client.topic), [0, 1]);
   }));
 
 test("a worker opens a parked partition and keeps it open", () =>

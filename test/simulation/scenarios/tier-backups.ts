@@ -13,11 +13,11 @@ export function newBackups() {
   const destination = new Destination(new MemoryStore());
   const choices = { topics: [], renames: new Map(), stateKinds, replicasMax: undefined, groups: true, access: true };
   return {
-    async backUp({ quire, process }: TierStage): Promise<void> {
+    async backUp({ quire, process }: Pick<TierStage, "quire" | "process">): Promise<void> {
       await createBackup(quire, destination, { topics: [], full: false, stateKinds, signal, ports: process });
     },
     /** Returns the warnings. */
-    async restore({ quire }: TierStage): Promise<string> {
+    async restore({ quire }: Pick<TierStage, "quire">): Promise<string> {
       const plan = await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices);
       await runRestore(quire, destination, plan, { signal });
       return String(plan.warnings);

@@ -17,8 +17,12 @@ const COLUMNS: readonly Column<PartitionStatistics>[] = [
   { title: "Partition", cell: ({ partition }) => partition },
   {
     title: "Leader",
-    cell: ({ leaderNodeId }) =>
-      leaderNodeId === undefined ? <Condition severity="bad">none</Condition> : `broker ${leaderNodeId}`,
+    cell: ({ leaderNodeId, parked }) =>
+      leaderNodeId === undefined ? (
+        <Condition severity="bad">none</Condition>
+      ) : (
+        `broker ${leaderNodeId}${parked ? " (parked)" : ""}`
+      ),
   },
   { title: "Replicas on brokers", cell: (partition) => <Replicas partition={partition} /> },
   { title: "In", numeric: true, main: true, cell: ({ traffic }) => formatByteRate(traffic?.bytesIn) },

@@ -1,7 +1,7 @@
 import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
-import type { Term } from "../../../base/ids.js";
+import type { Offset, Term } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { EntryKind } from "../../replica/replica-ports.js";
 import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition/partition-module.js";
@@ -26,6 +26,8 @@ const ENTRY_CHANGES_MAX = 1_000;
 const CHANGE_BYTES_MIN = 64;
 /** The maximum number of changes that wait while an entry is being committed. Further changes are refused. */
 const WAITING_CHANGES_MAX = 10_000;
+/** More would not fit into the row of a parked partition. */
+const ASSUMED_MAX = 100;
 
 /**
  * Writes the offsets of consumer groups into the log of a partition that this broker leads. Proposes one entry at a
@@ -39,6 +41,8 @@ export class GroupOffsetWriter implements ModuleLeadership {
   readonly #services: ModuleServices;
   readonly #rates = new Map<string, RisingRate>();
   readonly #writer: StepWriter<Changes, WrittenGroupOffset>;
+  /** By the name of the group, the least recently noted first. */
+  #assumed: Map<string, Offset> | undefined;
   #waitingChanges = 0;
   #isForgetting = false;
 
@@ -168,6 +172,18 @@ export class GroupOffsetWriter implements ModuleLeadership {
         retryAfterMs: 100,
       },
     );
+  }
+
+  /** The offsets for whose lag the groups that store them elsewhere have last asked. */
+  get assumedOffsets(): Offset[] {
+    return [...new Set(this.#assumed?.values())];
+  }
+
+  noteAssumed(group: string, offset: Offset): void {
+    this.#assumed ??= new Map();
+    this.#assumed.delete(group);
+    this.#assumed.set(group, offset);
+    if (this.#assumed.size > ASSUMED_MAX) this.#assumed.delete(this.#assumed.keys().next().value as string);
   }
 
   /** The offsets of deleted groups can wait for the next leader. */

@@ -31,11 +31,13 @@ export interface CommittedOffsetQuery extends TopicPartition {
   /** The member that owns the partition and begins to read it. Undefined for a query that only returns the offset. */
   readonly owner: { readonly memberId: string; readonly generation: number } | undefined;
   /**
-   * For a group that stores its offsets elsewhere: returns the lag at this offset, and ignores `group`. Such a query is
-   * not linearizable.
+   * For a group that stores its offsets elsewhere: returns the lag at this offset. Such a query is not linearizable,
+   * and does not keep the partition from being parked.
    */
   readonly assumedOffset?: Offset;
 }
+
+export type ShownOffsetQuery = Omit<CommittedOffsetQuery, "owner">;
 
 /** The position of a consumer group in a partition. */
 export interface CommittedOffset {
@@ -77,4 +79,9 @@ export interface GroupOffsets {
    * @throws QuireError as `commitOffset`, and LOG_CORRUPT
    */
   committedOffset(query: CommittedOffsetQuery): Promise<CommittedOffset>;
+  /**
+   * Like `committedOffset`, but from the row of a parked partition, and therefore not linearizable. Undefined if this
+   * broker does not stand in for the leader, or the row lacks the age of the group's next record.
+   */
+  parkedOffset(query: ShownOffsetQuery): CommittedOffset | undefined;
 }

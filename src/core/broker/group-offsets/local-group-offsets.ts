@@ -31,7 +31,7 @@ interface Led {
 }
 
 /** Commits and reads the offsets of consumer groups in the partitions that this broker leads. */
-export class LocalGroupOffsets implements GroupOffsets {
+export class LocalGroupOffsets implements Omit<GroupOffsets, "parkedOffset"> {
   readonly #options: GroupOffsetsOptions;
   readonly #owners: GroupOwners;
 
@@ -79,10 +79,12 @@ export class LocalGroupOffsets implements GroupOffsets {
   }
 
   async committedOffset(query: CommittedOffsetQuery): Promise<CommittedOffset> {
-    const { replica } = this.#options.partitions.serving(query);
+    const { replica } = this.#options.partitions.serving(query, query.assumedOffset === undefined);
     const led = { replica, writer: this.#options.leaderships.of(replica, GroupOffsetWriter) };
-    if (query.assumedOffset !== undefined)
+    if (query.assumedOffset !== undefined) {
+      led.writer.noteAssumed(query.group, query.assumedOffset);
       return this.#answer("", led, { offset: query.assumedOffset, generation: 0, committedMs: 0 }, "acceptedMs");
+    }
     if (query.owner !== undefined) return this.#answer(query.group, led, await this.#claimed(query, query.owner, led));
     await confirm(this.#options, query, replica);
     // A transaction that was committed before this call usually ends here within milliseconds. A query without an owner

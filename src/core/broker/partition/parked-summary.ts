@@ -6,11 +6,16 @@ import type { QueueReport } from "../queues/queues-port.js";
 export interface ParkedLag {
   readonly group: string;
   readonly generation: number;
+  /** The committed offset. Absent if the group has only claimed the partition. */
+  readonly offset?: Offset | undefined;
   readonly lagRecords: number;
   readonly next: Offset;
   readonly movedMs: number;
   /** The time at which the next record was accepted. Absent without a lag. */
   readonly acceptedMs?: number | undefined;
+  readonly timestampMs?: number | undefined;
+  /** Set for a group that stores its offsets elsewhere, and is reported there. */
+  readonly isAssumed?: true;
 }
 
 /** What lists and metrics show of the groups of a parked partition. It is stored as JSON. */

@@ -50,10 +50,11 @@ export class ServedPartitions {
    * Returns the partition if this broker leads it. This is enough to append a batch without a producer id, because a
    * leader may append entries from the beginning of its term.
    *
+   * @param isUse false for a measurement, which must not keep the partition from being parked
    * @throws QuireError NOT_READY, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, NOT_LEADER, LEADER_UNKNOWN, REPLICA_FAILED,
    *   SHUTTING_DOWN
    */
-  leading(at: TopicPartition): ServedPartition {
+  leading(at: TopicPartition, isUse = true): ServedPartition {
     if (this.#closed !== undefined) throw this.#closed;
     const topic = this.#topic(at);
     const partition = topic.assignments[at.partition];
@@ -74,7 +75,7 @@ export class ServedPartitions {
       );
     }
     if (replica === undefined || replica.role !== "leader") throw this.#notLeader(at, partition, replica);
-    replica.noteUse?.();
+    if (isUse) replica.noteUse?.();
     return { topic, replica };
   }
 
@@ -84,8 +85,8 @@ export class ServedPartitions {
    *
    * @throws QuireError as `leading`
    */
-  serving(at: TopicPartition): ServedPartition {
-    const { topic, replica } = this.leading(at);
+  serving(at: TopicPartition, isUse = true): ServedPartition {
+    const { topic, replica } = this.leading(at, isUse);
     if (!replica.serving) {
       throw new QuireError(
         "NOT_READY",

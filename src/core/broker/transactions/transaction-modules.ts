@@ -18,7 +18,13 @@ export const transactionModules: readonly PartitionModule[] = [
     section: { tag: 5, version: 1 },
     stateClass: OpenTransactions,
   },
-  { name: "aborted-offsets", entryKinds: [], section: { tag: 6, version: 1 }, stateClass: AbortedOffsets },
+  {
+    name: "aborted-offsets",
+    entryKinds: [],
+    section: { tag: 6, version: 1 },
+    stateClass: AbortedOffsets,
+    mayPark: true,
+  },
   {
     name: "transaction-coordinator",
     entryKinds: [EntryKind.coordinatorSteps],

@@ -8,6 +8,7 @@ import type { ProduceOptions } from "./produce-options.js";
 
 type Done = (outcome: ProduceResult | Error) => void;
 type Next = { produce(request: PreparedRequest, done: Done): Term | undefined };
+type Held = { readonly request: ProduceRequest; readonly done: Done; readonly next: Next };
 type ParkedBatchesOptions = Pick<ProduceOptions, "inflight" | "clock"> & { readonly view: ClusterView };
 
 /**
@@ -17,7 +18,7 @@ type ParkedBatchesOptions = Pick<ProduceOptions, "inflight" | "clock"> & { reado
 export class ParkedBatches {
   readonly #options: ParkedBatchesOptions;
   readonly #next: Next;
-  readonly #waiting = new Map<ReplicaSetId, { readonly request: ProduceRequest; readonly done: Done }[]>();
+  readonly #waiting = new Map<ReplicaSetId, Held[]>();
 
   constructor(options: ParkedBatchesOptions, next: Next) {
     this.#options = options;
@@ -29,14 +30,14 @@ export class ParkedBatches {
   }
 
   /** Has the contract of `DataPlane.produce`. */
-  produce(request: ProduceRequest, done: Done): Term | undefined {
+  produce(request: ProduceRequest, done: Done, next = this.#next): Term | undefined {
     const { view, inflight } = this.#options;
     const id = this.#mayHold ? view.partition(request)?.replicaSetId : undefined;
-    if (id === undefined || !(this.#waiting.has(id) || standsIn(view, id))) return this.#next.produce(request, done);
+    if (id === undefined || !(this.#waiting.has(id) || standsIn(view, id))) return next.produce(request, done);
     inflight.take(request.batch.body.length);
     const known = this.#waiting.get(id);
-    if (known !== undefined) return void known.push({ request, done });
-    this.#waiting.set(id, [{ request, done }]);
+    if (known !== undefined) return void known.push({ request, done, next });
+    this.#waiting.set(id, [{ request, done, next }]);
     void Promise.resolve(untilUnparked(this.#options, request.topic, [id])).then(() => this.#release(id));
     return undefined;
   }
@@ -46,14 +47,14 @@ export class ParkedBatches {
     const waitlist = this.#waiting.get(id) ?? [];
     this.#waiting.delete(id);
     let refusal: QuireError | undefined;
-    for (const { request, done } of waitlist) {
+    for (const { request, done, next } of waitlist) {
       const answer: Done = (outcome) => {
         if (outcome instanceof QuireError && outcome.retry !== "never") refusal ??= outcome;
         done(outcome);
       };
       this.#options.inflight.give(request.batch.body.length);
       try {
-        if (refusal === undefined) this.#next.produce({ ...request, hasWaited: true }, answer);
+        if (refusal === undefined) next.produce({ ...request, hasWaited: true }, answer);
         else done(refusal);
       } catch (thrown) {
         answer(toQuireError(thrown));

@@ -1,5 +1,5 @@
 import { QuireError } from "../../../base/errors.js";
-import type { ProduceRequest, ProduceResult } from "../data-plane-port.js";
+import type { PreparedRequest, ProduceRequest, ProduceResult } from "../data-plane-port.js";
 import type { KafkaInstance, KafkaWriter } from "../kafka-transactions/id-steps.js";
 import type { Participant } from "../transactions/participant/participant.js";
 import { refuseBatch } from "./admit-batch.js";
@@ -13,7 +13,7 @@ import type { ProduceOptions } from "./produce-options.js";
 export function produceInTransaction(
   options: ProduceOptions,
   appendTimes: AppendTimes,
-  request: ProduceRequest,
+  request: PreparedRequest,
   writer: Omit<KafkaWriter, keyof KafkaInstance>,
   done: (outcome: ProduceResult | Error) => void,
 ): void {
@@ -22,7 +22,8 @@ export function produceInTransaction(
   let participant: Participant;
   try {
     participant = options.transactions.participant(request, options.partitions.serving(request).replica);
-    options.inflight.take(body.length);
+    if (request.hasWaited) options.inflight.takeAgain(body.length);
+    else options.inflight.take(body.length);
   } catch (thrown) {
     refuse(thrown);
     return;

@@ -288,7 +288,8 @@ export class Queues implements MetadataSection, QueuesView {
   }
 
   #checkRoomBeside(known: ScheduleInfo | undefined): void {
-    const [count, bytes] = [this.#schedules.byId.size - (known ? 1 : 0), this.#schedules.bytesBeside(known)];
+    const count = this.#schedules.byId.size - (known ? 1 : 0);
+    const bytes = this.#schedules.bytesBeside(known);
     checkCount("the cluster", "schedules", count, queueLimits.schedules);
     checkCount("the cluster", "bytes in the records of schedules", bytes, queueLimits.schedulesBytes);
   }

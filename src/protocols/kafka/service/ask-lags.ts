@@ -1,16 +1,30 @@
-import { countdown, ownCall } from "../../../base/call-context.js";
+import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
+import type { QuireError } from "../../../base/errors.js";
+import type { Offset } from "../../../base/ids.js";
+import { type ShownOffset, shownOffsets } from "../../../server/routing/shown-offsets.js";
 import { askEach, type CommittedAt } from "./group-requests.js";
-import type { KafkaGroupLagsOptions } from "./kafka-group-lags.js";
 import type { KafkaRouting } from "./kafka-routing.js";
 
 /** The time limit for the answers of the leaders. */
 const LAGS_MS_MAX = 2_000;
 
-/** Asks the leaders of the partitions how far behind these offsets are. */
+/** Asks the leaders of the partitions, or their stand-ins, how far behind these offsets are. */
 export function askLags(
   routing: KafkaRouting,
-  offsets: readonly CommittedAt[],
-): ReturnType<KafkaGroupLagsOptions["lagsAt"]> {
-  const requests = offsets.map(({ topic, partition, offset }) => ({ kind: "lag", topic, partition, offset }) as const);
-  return askEach<"lag">(routing, requests, ownCall(countdown(routing.clock, LAGS_MS_MAX)));
+  offsets: readonly (CommittedAt & { readonly group: string })[],
+  call: CallContext = ownCall(countdown(routing.clock, LAGS_MS_MAX)),
+): Promise<(ShownOffset | QuireError)[]> {
+  const queries = offsets.map(({ topic, partition, group, offset }) => ({
+    topic,
+    partition,
+    group,
+    assumedOffset: offset as Offset,
+  }));
+  const askLeaders = (others: Readonly<typeof queries>) =>
+    askEach<"lag">(
+      routing,
+      others.map(({ assumedOffset, ...at }) => ({ ...at, kind: "lag", offset: assumedOffset }) as const),
+      call,
+    );
+  return shownOffsets(routing, queries, askLeaders, call);
 }

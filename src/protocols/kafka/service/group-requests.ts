@@ -18,8 +18,8 @@ import type { GroupPlace } from "../../../server/routing/group-description.js";
 import { defineInternalTopic, type EnsureTopic } from "../../../server/routing/internal-topics.js";
 import { onGroup, onTopic } from "../../../server/routing/needs.js";
 import type { AskPartitions } from "../../../server/routing/peers/peer-call.js";
-import type { GroupOffset } from "../../../server/routing/request-types.js";
 import type { Routing } from "../../../server/routing/routing.js";
+import type { ShownOffset } from "../../../server/routing/shown-offsets.js";
 import type { OffsetToCommit } from "../state/groups/kafka-groups-port.js";
 import { kafkaGroupsOf } from "../state/groups/local-kafka-groups.js";
 import {
@@ -48,8 +48,8 @@ export type KafkaGroupRequest = TopicPartition &
         readonly offsets: readonly CommittedAt[];
         readonly validateOnly: boolean;
       }
-    /** The lag that a group with this offset has, and the offset at which it continues. */
-    | { readonly kind: "lag"; readonly offset: number }
+    /** The lag that a group with this offset has, and the offset at which it continues. Older brokers name no group. */
+    | { readonly kind: "lag"; readonly offset: number; readonly group?: string }
   );
 
 interface Answers {
@@ -58,7 +58,7 @@ interface Answers {
   readonly delete: null;
   /** The offsets before the reset. */
   readonly reset: readonly (number | null)[];
-  readonly lag: GroupOffset & { readonly nextOffset: number };
+  readonly lag: ShownOffset;
 }
 
 type Asked<Kind extends keyof Answers> = KafkaGroupRequest & { readonly kind: Kind };
@@ -129,11 +129,11 @@ async function answer(routing: Routing, request: KafkaGroupRequest): Promise<Ans
     case "reset":
       return await resetLocally(routing, request);
     case "lag": {
-      const { topic, partition, offset } = request;
+      const { topic, partition, offset, group = "" } = request;
       const { term, ...lag } = await dataPlane.committedOffset({
         topic,
         partition,
-        group: "",
+        group,
         owner: undefined,
         assumedOffset: offset as Offset,
       });

@@ -18,6 +18,7 @@ import { catchUpWithTopic } from "../../../server/routing/newest-topic.js";
 import type { GroupOffset, GroupSelection } from "../../../server/routing/request-types.js";
 import type { OffsetReset, ResetResult } from "../../../server/routing/reset-offsets.js";
 import { kafkaCoordinatorOf } from "../state/groups/kafka-groups-port.js";
+import { askLags } from "./ask-lags.js";
 import { ask, askEach } from "./group-requests.js";
 import type { KafkaRouting } from "./kafka-routing.js";
 import { kafkaGroupNotFound, type ListedGroups } from "./local-descriptions.js";
@@ -75,11 +76,13 @@ export async function describeKafkaGroup(
   const isVisible = (topic: string): boolean => maySee(context, "topic", topic);
   const visible = part.partitions.filter(({ topic }) => isVisible(topic));
   // Without a committed offset, the answer is needed only for the range of the partition.
-  const requests = visible.map(
-    ({ topic, partition, progress }) =>
-      ({ kind: "lag", topic, partition, offset: progress?.offset ?? Number.MAX_SAFE_INTEGER }) as const,
-  );
-  const lags = await askEach<"lag">(routing, requests, context);
+  const offsets = visible.map(({ topic, partition, progress }) => ({
+    topic,
+    partition,
+    group,
+    offset: progress?.offset ?? Number.MAX_SAFE_INTEGER,
+  }));
+  const lags = await askLags(routing, offsets, context);
   const partitions = visible.map(
     ({ topic, partition, memberId, progress, metadata, waitsFor }, at): DescribedPartition => {
       const lag = lags[at] as GroupOffset | QuireError;

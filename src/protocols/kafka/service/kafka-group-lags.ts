@@ -25,7 +25,9 @@ export interface KafkaGroupLagsOptions {
   readonly groups: Pick<LocalKafkaGroups, "coordinators">;
   readonly view: Pick<ClusterView, "partitionOf" | "topic">;
   /** Asks the leaders of the partitions, and returns one outcome for each offset. */
-  readonly lagsAt: (offsets: readonly OffsetProgress[]) => Promise<readonly (Lag | QuireError)[]>;
+  readonly lagsAt: (
+    offsets: readonly (OffsetProgress & { readonly group: string })[],
+  ) => Promise<readonly (Lag | QuireError)[]>;
   readonly clock: Clock;
   readonly lane: Lane;
 }
@@ -92,11 +94,13 @@ export class KafkaGroupLags {
     this.#nextMs = Number.POSITIVE_INFINITY;
     try {
       const groups = await runSliced(lane, this.#inspect());
-      const asked = groups.flatMap(({ offsets }) => offsets).slice(0, OFFSETS_MAX);
-      const outcomes = await lagsAt(asked);
+      const asked = groups
+        .flatMap(({ groupId: group, offsets }) => offsets.map((offset) => ({ group, offset })))
+        .slice(0, OFFSETS_MAX);
+      const outcomes = await lagsAt(asked.map(({ group, offset }) => ({ ...offset, group })));
       this.#latest = await runSliced(
         lane,
-        reportsOf(groups, new Map(asked.map((offset, at) => [offset, outcomes[at]])), {
+        reportsOf(groups, new Map(asked.map(({ offset }, at) => [offset, outcomes[at]])), {
           view: this.#options.view,
           nowMs: clock.wallMs(),
         }),

@@ -9,4 +9,5 @@ export const copiesModule: PartitionModule = {
   isChangedBy: isCopied,
   section: { tag: 10, version: 1 },
   stateClass: CopyState,
+  mayPark: true,
 };

@@ -78,6 +78,11 @@ export class Participant implements ParticipantObserver {
     return this.leadership.isLed;
   }
 
+  /** An open transaction keeps the partition open by its state. A later term asks the coordinators again. */
+  idleUntilMs(): number {
+    return Number.POSITIVE_INFINITY;
+  }
+
   opened(transaction: OpenTransaction, openMs = 0): void {
     if (!this.isLed) return;
     this.open.set(transaction, this.#services.clock.monotonicMs() - openMs);

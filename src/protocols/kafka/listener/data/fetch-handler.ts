@@ -8,6 +8,7 @@ import { usesAppendTime } from "../../../../base/topics/topic-settings.js";
 import type { FetchedPartition, MultiFetcher } from "../../../../core/broker/data-plane-port.js";
 import { decodeJobIndex } from "../../../../core/broker/formats/job-index.js";
 import { jobIndexOf } from "../../../../core/broker/formats/merged-index.js";
+import { untilOwnUnparked } from "../../../../core/cluster/until-unparked.js";
 import type { TopicInfo } from "../../../../core/cluster/view.js";
 import { limitFailureLog, type ReportFailure } from "../../../../wire/tls/failure-log.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
@@ -121,6 +122,8 @@ export class FetchHandler {
       bytesMin: request.minBytes,
       waitMsMax,
     };
+    const elections = untilOwnUnparked(this.#edge.routing, wanted);
+    if (elections !== undefined) await elections;
     const outcomes = await consumer.fetcher.fetch({ ...read, interrupt: call.interrupt, lane: call.lane }, call.signal);
     const withheld = held && (await held.withhold(wanted, outcomes));
     const load: Load = { bytes: 0, storedBytes: 0, records: 0, sliceBytes: 0, bytesMax, recordsMax };

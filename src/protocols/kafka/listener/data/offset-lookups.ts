@@ -1,6 +1,7 @@
 import { QuireError } from "../../../../base/errors.js";
 import { offset } from "../../../../base/ids.js";
 import { limits, MIB } from "../../../../base/limits.js";
+import { untilOwnUnparked } from "../../../../core/cluster/until-unparked.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
 import type { Routing } from "../../../../server/routing/routing.js";
@@ -40,7 +41,11 @@ export async function listOffsets(
   call: KafkaCall,
 ): Promise<ListOffsetsResponse> {
   const uncommitted = request.isolationLevel !== READ_COMMITTED;
-  const topics = await answerEach(request.topics, call, async (topic, { partitionIndex: partition, timestamp }) => {
+  const named = request.topics.map(({ name, partitions }) => ({
+    name,
+    partitions: partitions.map((asked) => ({ ...asked, partition: asked.partitionIndex })),
+  }));
+  const topics = await answerEach(routing, named, call, async (topic, { partition, timestamp }) => {
     const { dataPlane } = routing;
     const at = { topic, partition, uncommitted };
     if (timestamp === EARLIEST) {
@@ -89,13 +94,13 @@ export async function listOffsets(
  * position is never beyond this answer.
  */
 export async function offsetForLeaderEpoch(
-  { dataPlane }: Routing,
+  routing: Routing,
   request: OffsetForLeaderEpochRequest,
   call: KafkaCall,
 ): Promise<OffsetForLeaderEpochResponse> {
   const named = request.topics.map(({ topic, partitions }) => ({ name: topic, partitions }));
-  const topics = await answerEach(named, call, async (topic, { partition, leaderEpoch }) => {
-    const { highWatermark, term } = await dataPlane.confirmedRange({ topic, partition });
+  const topics = await answerEach(routing, named, call, async (topic, { partition, leaderEpoch }) => {
+    const { highWatermark, term } = await routing.dataPlane.confirmedRange({ topic, partition });
     return { leaderEpoch: Math.min(leaderEpoch, term), endOffset: highWatermark };
   });
   return {
@@ -166,7 +171,8 @@ interface Answer<Asked, Result> {
 }
 
 /** Looks up each partition whose topic the caller may describe. */
-async function answerEach<Asked, Result>(
+async function answerEach<Asked extends { readonly partition: number }, Result>(
+  routing: Routing,
   topics: readonly { readonly name: string; readonly partitions: readonly Asked[] }[],
   call: KafkaCall,
   lookUp: (topic: string, asked: Asked) => Promise<Result>,
@@ -178,6 +184,10 @@ async function answerEach<Asked, Result>(
   }
   const allowed = answers.flatMap(({ name, partitions }) =>
     partitions.flatMap((answer) => (answer.errorCode === ErrorCode.NONE ? { name, answer } : [])),
+  );
+  await untilOwnUnparked(
+    routing,
+    allowed.map(({ name, answer }) => ({ topic: name, partition: answer.asked.partition })),
   );
   await mapSome(
     allowed,

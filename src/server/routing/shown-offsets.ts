@@ -1,0 +1,58 @@
+import { groupBy } from "../../base/algorithms/group-by.js";
+import type { CallContext } from "../../base/call-context.js";
+import { QuireError } from "../../base/errors.js";
+import { features } from "../../base/feature-level.js";
+import { limits } from "../../base/limits.js";
+import type { CommittedOffset, ShownOffsetQuery } from "../../core/broker/group-offsets/group-offsets-port.js";
+import { onTopic } from "./needs.js";
+import type { AskPartitions } from "./peers/peer-call.js";
+import type { GroupOffset } from "./request-types.js";
+import type { Routing } from "./routing.js";
+
+export type ShownOffset = GroupOffset & Pick<CommittedOffset, "nextOffset">;
+export type AskParkedOffsets = AskPartitions<ShownOffsetQuery, ShownOffset | null>;
+
+export const defineParkedOffsets = (routing: Routing): AskParkedOffsets =>
+  routing.peers.defineForPartitions<ShownOffsetQuery, ShownOffset | null>({
+    kind: "parked-offsets",
+    feature: features.parking,
+    writes: false,
+    needs: ({ topic }) => [onTopic("describe", topic)],
+    requestsPerCall: () => limits.offsetsPerRequest,
+    answer(query) {
+      const found = routing.dataPlane.parkedOffset(query);
+      if (found === undefined) return null;
+      const { term, ...committed } = found;
+      return { ...committed, leader: { nodeId: routing.view.self, term } };
+    },
+  });
+
+/**
+ * Returns the offsets and lags that descriptions and metrics show, one outcome for each query. The rows of parked
+ * partitions answer first, so that these stay closed. `askLeaders` answers the other queries.
+ */
+export async function shownOffsets<Query extends ShownOffsetQuery, Answer>(
+  { view, parkedOffsets }: Pick<Routing, "view" | "parkedOffsets">,
+  queries: readonly Query[],
+  askLeaders: (queries: readonly Query[]) => Promise<(Answer | QuireError)[]>,
+  call: CallContext,
+): Promise<(Answer | ShownOffset | QuireError)[]> {
+  if (view.hasParked !== true) return await askLeaders(queries);
+  const standInOf = (query: Query) => {
+    const id = view.partition(query)?.replicaSetId;
+    return id === undefined ? undefined : view.standIn?.(id)?.nodeId;
+  };
+  const outcomes = new Map<Query, Answer | ShownOffset | QuireError>();
+  const asked = [...groupBy(queries, standInOf)].map(async ([nodeId, all]) => {
+    while (nodeId !== undefined && all.length > 0) {
+      const some = all.splice(0, limits.offsetsPerRequest);
+      const answers = await parkedOffsets.at(nodeId, some, call).catch(() => []);
+      for (const [at, answer] of answers.entries())
+        if (answer !== null && !(answer instanceof QuireError)) outcomes.set(some[at] as Query, answer);
+    }
+  });
+  await Promise.all(asked);
+  const others = queries.filter((query) => !outcomes.has(query));
+  for (const [at, outcome] of (await askLeaders(others)).entries()) outcomes.set(others[at] as Query, outcome);
+  return queries.map((query) => outcomes.get(query) as Answer | ShownOffset | QuireError);
+}
