@@ -28,12 +28,31 @@ export const entryChecksum = (key: string, value: Buffer): number =>
 
 const prefixOf = (key: string): string => key.slice(0, key.lastIndexOf("/") + 1);
 
-/** Most prefixes are those of one replica's snapshots, with a single key. A map would take five times the memory. */
-type Checksums = Map<string, number> | { readonly key: string; readonly checksum: number };
+/** A key, or the number with which it ends after its prefix. Most keys end so, and a small number takes no memory. */
+type Name = string | number;
+
+const NUMBER_DIGITS = 16;
+const SAFE_NUMBER = /^0\d{15}$/;
+
+function nameOf(prefix: string, key: string): Name {
+  const rest = key.slice(prefix.length);
+  return SAFE_NUMBER.test(rest) ? Number(rest) : key;
+}
+
+const keyOf = (prefix: string, name: Name): string =>
+  typeof name === "string" ? name : prefix + String(name).padStart(NUMBER_DIGITS, "0");
+
+/**
+ * The checksums below one prefix. Most prefixes are those of one replica's snapshots, with one or two keys. Their names
+ * alternate with the checksums in an array, because a map would take four times the memory.
+ */
+type Checksums = Map<Name, number> | readonly Name[];
+
+const ARRAY_KEYS_MAX = 4;
 
 /** A summary of a database's content: a checksum of each key and its value, and the sum of all checksums. */
 export class DatabaseContent {
-  /** By the prefix of the key, and then by the key. */
+  /** By the prefix of the key. */
   readonly #checksums = new Map<string, Checksums>();
   readonly #largeBytes = new Map<string, number>();
   #sum = 0;
@@ -44,9 +63,8 @@ export class DatabaseContent {
   }
 
   checksumOf(key: string): number | undefined {
-    const below = this.#checksums.get(prefixOf(key));
-    if (below instanceof Map) return below.get(key);
-    return below?.key === key ? below.checksum : undefined;
+    const prefix = prefixOf(key);
+    return mapOf(this.#checksums.get(prefix)).get(nameOf(prefix, key));
   }
 
   /** Returns the size of a value, or 0 if it is small. */
@@ -56,17 +74,15 @@ export class DatabaseContent {
 
   /** Returns the number of keys directly below `prefix`, which must end with a slash. */
   countOf(prefix: string): number {
-    const below = this.#checksums.get(prefix);
-    return below instanceof Map ? below.size : Number(below !== undefined);
+    return mapOf(this.#checksums.get(prefix)).size;
   }
 
   keysBelow(prefix: string): string[] {
-    const below = this.#checksums.get(prefix);
-    return below === undefined ? [] : [...keysOf(below)];
+    return Array.from(mapOf(this.#checksums.get(prefix)).keys(), (name) => keyOf(prefix, name));
   }
 
   *keys(): Iterable<string> {
-    for (const below of this.#checksums.values()) yield* keysOf(below);
+    for (const [prefix, below] of this.#checksums) for (const name of mapOf(below).keys()) yield keyOf(prefix, name);
   }
 
   /** Sets the checksum of a key and its value, or removes the key if `checksum` is undefined. */
@@ -74,15 +90,30 @@ export class DatabaseContent {
     if (bytes >= LARGE_BYTES_MIN) this.#largeBytes.set(key, bytes);
     else this.#largeBytes.delete(key);
     const prefix = prefixOf(key);
-    const known = this.#checksums.get(prefix);
-    const below = known instanceof Map ? known : new Map(known && [[known.key, known.checksum]]);
-    this.#sum += (checksum ?? 0) - (below.get(key) ?? 0);
-    if (checksum === undefined) below.delete(key);
-    else below.set(key, checksum);
-    const [only] = below.size === 1 ? below : [];
+    const name = nameOf(prefix, key);
+    const below = mapOf(this.#checksums.get(prefix));
+    this.#sum += (checksum ?? 0) - (below.get(name) ?? 0);
+    if (checksum === undefined) below.delete(name);
+    else below.set(name, checksum);
     if (below.size === 0) this.#checksums.delete(prefix);
-    else this.#checksums.set(prefix, only === undefined ? below : { key: only[0], checksum: only[1] });
+    else this.#checksums.set(prefix, below.size > ARRAY_KEYS_MAX ? below : arrayOf(below));
   }
 }
 
-const keysOf = (below: Checksums): Iterable<string> => (below instanceof Map ? below.keys() : [below.key]);
+function mapOf(below: Checksums = []): Map<Name, number> {
+  if (below instanceof Map) return below;
+  const map = new Map<Name, number>();
+  for (let at = 0; at < below.length; at += 2) map.set(below[at] as Name, below[at + 1] as number);
+  return map;
+}
+
+/** An array that has grown by `push` would keep room for 17 items. */
+function arrayOf(below: ReadonlyMap<Name, number>): Checksums {
+  const array = new Array<Name>(2 * below.size);
+  let at = 0;
+  for (const [name, checksum] of below) {
+    array[at++] = name;
+    array[at++] = checksum;
+  }
+  return array;
+}
