@@ -5,8 +5,10 @@ import { amqpLimits, temporaryLimits } from "../../src/protocols/amqp/model/amqp
 import type { Cluster } from "../bench/cluster.js";
 import { BODY, QUORUM } from "../bench/loads/amqp-channels.js";
 import { forEachNumber } from "../bench/scenario.js";
-import { AT_ONCE, type Trials } from "./trial.js";
+import { AT_ONCE, numbersBelow, type Trials } from "./trial.js";
 
+/** The elections in parked queues share their syncs only if they happen together. */
+const QUEUES_PER_CONFIRM = 10;
 const CONFIRMS_EVERY = 1_000;
 const BOUND_QUEUES = 100;
 /** The exchanges that each virtual host begins with count for the limit. */
@@ -70,11 +72,19 @@ export const AMQP_TRIALS: Trials = {
       add: async (at) => (await openChannel(cluster)).assertQueue(`queue-${at}`, QUORUM),
       // One message stays in each queue, so that the second round gets the one from before the restart.
       use: (round) =>
-        onChannels(cluster, count, async (channel, at) => {
-          for (const text of round === 0 ? ["0", "1"] : ["2"]) channel.sendToQueue(`queue-${at}`, Buffer.from(text));
+        onChannels(cluster, Math.ceil(count / QUEUES_PER_CONFIRM), async (channel, group) => {
+          const first = group * QUEUES_PER_CONFIRM;
+          const names = Array.from(
+            numbersBelow(Math.min(QUEUES_PER_CONFIRM, count - first)),
+            (at) => `queue-${first + at}`,
+          );
+          for (const name of names)
+            for (const text of round === 0 ? ["0", "1"] : ["2"]) channel.sendToQueue(name, Buffer.from(text));
           await channel.waitForConfirms();
-          const message = await channel.get(`queue-${at}`, { noAck: true });
-          assert.equal(message && String(message.content), String(round));
+          for (const name of names) {
+            const message = await channel.get(name, { noAck: true });
+            assert.equal(message && String(message.content), String(round));
+          }
         }),
     }),
   },
