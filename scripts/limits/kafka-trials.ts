@@ -19,6 +19,23 @@ const kafkaOf = ({ local }: Cluster) =>
     logLevel: kafkajs.logLevel.NOTHING,
   });
 
+/** KafkaJS gives a transaction up when its coordinator moves, which happens after a restart. A program begins again. */
+async function transact(kafka: kafkajs.Kafka, transactionalId: string, topic: string, value: number): Promise<void> {
+  const producer = kafka.producer({ transactionalId, createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
+  try {
+    await producer.connect();
+    const transaction = await producer.transaction();
+    await transaction.send({ topic, messages: [{ value: String(value) }] });
+    await transaction.commit();
+  } catch (thrown) {
+    if (!/not the correct coordinator/.test(String(thrown))) throw thrown;
+    await sleep(POLL_MS);
+    await transact(kafka, transactionalId, topic, value);
+  } finally {
+    await producer.disconnect();
+  }
+}
+
 export const KAFKA_TRIALS: Trials = {
   "kafka-members": {
     limit: kafkaGroupLimits.membersPerGroup,
@@ -68,20 +85,10 @@ export const KAFKA_TRIALS: Trials = {
         create: () => topic.create({ partitions: 3 }),
         async use(round) {
           const kafka = kafkaOf(cluster);
-          await forEachNumber(count, AT_ONCE, async (at) => {
-            const createPartitioner = kafkajs.Partitioners.DefaultPartitioner;
-            const producer = kafka.producer({ transactionalId: `id-${at}`, createPartitioner });
-            await producer.connect();
-            const transaction = await producer.transaction();
-            await transaction.send({ topic: topic.name, messages: [{ value: String(round) }] });
-            await transaction.commit();
-            await producer.disconnect();
-          });
-          let missing = count * (round + 1);
-          for await (const { value } of topic.read({ from: "earliest" })) {
-            assert.ok(value <= round);
-            if (--missing === 0) break;
-          }
+          await forEachNumber(count, AT_ONCE, (at) => transact(kafka, `id-${at}`, topic.name, round * count + at));
+          const seen = new Set<number>();
+          for await (const { value } of topic.read({ from: "earliest" }))
+            if (seen.add(value).size === count * (round + 1)) break;
         },
       };
     },
