@@ -37,7 +37,8 @@ export class OffsetLookup {
    * Returns the offset of `position` in each partition. Repeats failed queries, for example for a partition without a
    * leader.
    *
-   * @throws QuireError if a retry cannot help or the time limit has passed. Default limit: `deliveryTimeoutMs`. If the
+   * @throws QuireError if a retry cannot help or the time limit has passed. Default limit: `deliveryTimeoutMs`. It
+   *   begins again after each `QUERIES_PER_REQUEST` answers, because parked partitions must be opened for them. If the
    *   time ends during a retry, the error is that of the previous attempt, because it names the cause.
    */
   async offsets(
@@ -48,8 +49,10 @@ export class OffsetLookup {
     signal: AbortSignal,
   ): Promise<Map<number, number>> {
     const { clock, random } = this.#ports;
-    const deadlineMs = clock.monotonicMs() + (limits.timeoutMs ?? this.#options.deliveryTimeoutMs);
+    const limitMs = limits.timeoutMs ?? this.#options.deliveryTimeoutMs;
+    let deadlineMs = clock.monotonicMs() + limitMs;
     const offsets = new Map<number, number>();
+    let answeredBefore = 0;
     let failure: QuireError | undefined;
     for (let attempt = 1; offsets.size < partitions.length; attempt++) {
       const missing = partitions.filter((partition) => !offsets.has(partition));
@@ -82,6 +85,10 @@ export class OffsetLookup {
         if (answer.leader !== null) this.#metadata.hint(topic, partition, answer.leader);
         if (answer.error === null) offsets.set(partition, answer.offset);
         else failure = fromStatus(answer.error);
+      }
+      if (offsets.size - answeredBefore >= QUERIES_PER_REQUEST) {
+        answeredBefore = offsets.size;
+        deadlineMs = clock.monotonicMs() + limitMs;
       }
       if (failure === undefined) continue;
       const delayMs = retryDelayMs(attempt, this.#options, random, failure);

@@ -19,6 +19,13 @@ test("if the time ends during a retry, the error names the cause of the retry", 
   await assert.rejects(topic.offsets("latest", { timeoutMs: 10_000 }), { reason: "LEADER_UNKNOWN" });
 });
 
+test("the time limit applies to each thousand partitions, so a wide topic of parked ones can be read", async (context) => {
+  const { cluster, quire, clock } = await connected(context, {}, 1);
+  cluster.createTopic("t", 2_001);
+  cluster.onListOffsets = () => void clock.stall(6_000);
+  assert.equal((await quire.topic("t").offsets("latest", { timeoutMs: 10_000 })).size, 2_001);
+});
+
 test("a reader of uncommitted records that begins at a time gets the aborted records at its start", async (context) => {
   const { cluster, quire } = await clusterWithTopic(context);
   const [topic, compacted] = [quire.topic<string>("t"), quire.topic<string>("compacted")];
