@@ -19,7 +19,7 @@ const kafkaOf = ({ local }: Cluster) =>
     logLevel: kafkajs.logLevel.NOTHING,
   });
 
-/** KafkaJS gives a transaction up when its coordinator moves, which happens after a restart. A program begins again. */
+/** KafkaJS gives a transaction up when its coordinator loads or moves, as after a restart. A program begins again. */
 async function transact(kafka: kafkajs.Kafka, transactionalId: string, topic: string, value: number): Promise<void> {
   const producer = kafka.producer({ transactionalId, createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
   try {
@@ -28,7 +28,7 @@ async function transact(kafka: kafkajs.Kafka, transactionalId: string, topic: st
     await transaction.send({ topic, messages: [{ value: String(value) }] });
     await transaction.commit();
   } catch (thrown) {
-    if (!/not the correct coordinator/.test(String(thrown))) throw thrown;
+    if (!/not the correct coordinator|coordinator is loading/.test(String(thrown))) throw thrown;
     await sleep(POLL_MS);
     await transact(kafka, transactionalId, topic, value);
   } finally {
