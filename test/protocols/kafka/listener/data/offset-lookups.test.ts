@@ -40,7 +40,7 @@ test("after a batch whose late record is trimmed, a search by time reads only th
     topics: [{ name: AT.topic, partitions: [{ partitionIndex: 0, timestamp: 150 }] }],
   };
   const { topics } = await listOffsets(
-    { dataPlane, clock: systemClock } as unknown as Routing,
+    { dataPlane, view: {}, clock: systemClock } as unknown as Routing,
     request as Parameters<typeof listOffsets>[1],
     call,
   );
@@ -66,7 +66,7 @@ test("a search by time that is cancelled while it waits for the disk fails, and 
     topics: [{ name: AT.topic, partitions: [{ partitionIndex: 0, timestamp: 150 }] }],
   };
   const { topics } = await listOffsets(
-    { dataPlane, clock: systemClock } as unknown as Routing,
+    { dataPlane, view: {}, clock: systemClock } as unknown as Routing,
     request as Parameters<typeof listOffsets>[1],
     call,
   );
@@ -89,7 +89,7 @@ test("a search by time finds the exact record in a stored Kafka batch whose head
   const call = { signal: new AbortController().signal, remainingMs: () => 1_000 } as unknown as KafkaCall;
   const partitions = [101, 131, 191, -3].map((timestamp) => ({ partitionIndex: 0, timestamp }));
   const request = { isolationLevel: 0, topics: [{ name: PRICES.topic, partitions }] };
-  const routing = { dataPlane: cluster.dataPlane, clock: systemClock } as unknown as Routing;
+  const routing = { dataPlane: cluster.dataPlane, view: {}, clock: systemClock } as unknown as Routing;
   const { topics } = await listOffsets(routing, request as Parameters<typeof listOffsets>[1], call);
   assert.deepEqual(
     topics?.[0]?.partitions?.map(({ offset, timestamp }) => `${offset} ${timestamp}`),
