@@ -5,8 +5,8 @@
  * heartbeat still gets ticks, and campaigns after its election timeout. The leader then wakes, and later puts the
  * replica set to sleep again.
  *
- * A replica set stays awake for one idle tick for each request since it woke, up to `quiesceTicks`. Its heartbeats
- * thus never cost much more than its requests. With a fixed second, one record would cause forty of them.
+ * Each request earns a replica set one idle tick, and it saves at most `quiesceTicks` of them. It sleeps when they are
+ * used up, so its heartbeats never cost much more than its requests. With a fixed second, one record would cause forty.
  */
 import { hasQuorum } from "./quorum.js";
 import { type Leadership, type State, send, setTicking, termOf } from "./state.js";
@@ -46,8 +46,9 @@ export const hasLinksToQuorum = <P>({ self, membership }: State<P>, { progress }
  */
 export function wakeUp<P>(state: State<P>, leadership: Leadership): void {
   const { quiesceTicks, quiesceTicksMin } = state.options;
+  const earnedTicks = leadership.isAsleep ? 0 : leadership.idleTicksMax - leadership.idleTicks + 1;
   leadership.idleTicks = 0;
-  leadership.idleTicksMax = Math.min(quiesceTicks, leadership.isAsleep ? quiesceTicksMin : leadership.idleTicksMax + 1);
+  leadership.idleTicksMax = Math.min(quiesceTicks, Math.max(quiesceTicksMin, earnedTicks));
   if (!leadership.isAsleep) return;
   leadership.isAsleep = false;
   leadership.heartbeatTicks = state.options.heartbeatTicks;

@@ -306,6 +306,18 @@ test("a replica set stays awake for one idle tick for each request since it woke
     tick 1
     = n1 leader 10/1 asleep`));
 
+test("idle ticks use up what requests have earned, so a replica set that was busy sleeps between rare requests", () =>
+  scenario(`
+    nodes 3 quiesce=4 brief=1
+    elect 1
+    propose 1 "a" "b" "c" "d"
+    tick 3
+    propose 1 "e"
+    tick 1
+    = n1 leader 6/1 awake
+    tick 1
+    = n1 leader 6/1 asleep`));
+
 test("a follower that only a broken link has woken sleeps again if its leader still leads in the same term", () =>
   scenario(`
     nodes 3

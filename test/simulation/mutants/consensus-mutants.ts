@@ -78,7 +78,7 @@ export const consensusMutants: readonly Mutant[] = [
     SLEEP,
     mutant("a busy replica set sleeps as early as an idle one", [
       "core/consensus/quiescence.js",
-      "leadership.idleTicksMax + 1",
+      "leadership.idleTicksMax - leadership.idleTicks + 1",
       "quiesceTicksMin",
     ]),
   ),
