@@ -1,14 +1,11 @@
 /** Relates the CPU time and the steps of servers to the work that they have done. */
-import { existsSync, readFileSync } from "node:fs";
 import { announcePhase } from "../../src/tools/bench/probes/announce-phase.js";
 import type { ProbeFigures, ProbeSteps } from "../../src/tools/bench/probes/probe-messages.js";
 import type { Probes } from "../../src/tools/bench/probes/probes.js";
+import { cpuUsOf } from "./process-usage.js";
 import type { Program } from "./programs.js";
 import type { Figures, Meter } from "./scenario.js";
 import { type SystemCounts, startSystemCounts } from "./system-counts.js";
-
-/** The unit of CPU times in Linux's `/proc`. */
-const TICK_US = 10_000;
 
 export const PEAK_MEMORY = "peak memory of a broker, MB";
 export const CLIENT_CPU = "CPU of all clients, µs per record";
@@ -50,9 +47,8 @@ export const probeArguments = (probes: Probes): string[] => [
 ];
 
 /** A meter for the processes that run with `probeArguments`. Its work is the phase that `--profile` records. */
-export const probeMeter =
-  (probes: Probes, noun: string): Meter =>
-  async (work) => {
+export function probeMeter(probes: Probes, noun: string): Meter {
+  const meter: Meter = async (work) => {
     const stopCounts = await startSystemCounts(probes.pids);
     await probes.startPhase();
     const { count, figures } = await announcePhase("measured", work);
@@ -68,16 +64,17 @@ export const probeMeter =
       ...stepsOf({ ...steps, ...systemSteps(await stopCounts()) }, count, noun),
     };
   };
+  return Object.assign(meter, { pids: () => probes.pids });
+}
 
 /** A meter for servers that have no probe. */
-export const cpuMeter =
-  (servers: readonly Pick<Program, "pid">[], noun: string): Meter =>
-  async (work) => {
-    const cpuUs = (): number => servers.reduce((sum, server) => sum + cpuUsOf(server), 0);
-    const stopCounts = await startSystemCounts(servers.flatMap(({ pid }) => pid ?? []));
-    const beforeUs = cpuUs();
+export function cpuMeter(servers: readonly Pick<Program, "pid">[], noun: string): Meter {
+  const pids = servers.flatMap(({ pid }) => pid ?? []);
+  const meter: Meter = async (work) => {
+    const stopCounts = await startSystemCounts(pids);
+    const beforeUs = cpuUsOf(pids);
     const { count, figures } = await work();
-    const usedUs = cpuUs() - beforeUs;
+    const usedUs = cpuUsOf(pids) - beforeUs;
     const counts = await stopCounts();
     return {
       ...figures,
@@ -85,11 +82,5 @@ export const cpuMeter =
       ...stepsOf({ syncs: counts.syncs, ...systemSteps(counts) }, count, noun),
     };
   };
-
-/** NaN on systems without `/proc`. */
-function cpuUsOf({ pid }: Pick<Program, "pid">): number {
-  const file = `/proc/${pid}/stat`;
-  // User and system time are the fields 11 and 12 after the name, which may contain spaces.
-  const fields = existsSync(file) ? readFileSync(file, "latin1").split(") ")[1]?.split(" ") : undefined;
-  return TICK_US * (Number(fields?.[11]) + Number(fields?.[12]));
+  return Object.assign(meter, { pids: () => pids });
 }

@@ -65,7 +65,11 @@ export interface Work {
 }
 
 /** Runs work, and adds the servers' costs to its figures. */
-export type Meter = (work: () => Promise<Work>) => Promise<Figures>;
+export interface Meter {
+  (work: () => Promise<Work>): Promise<Figures>;
+  /** Returns the ids of the servers' processes. */
+  readonly pids?: () => readonly number[];
+}
 
 const TURN_SECONDS = 8;
 

@@ -13,6 +13,7 @@ import { manyClients } from "./loads/many-clients.js";
 import { manyQueues } from "./loads/many-queues.js";
 import { mqttFanOut, mqttFleet, mqttIdle, mqttPairs, mqttPublish } from "./loads/mqtt.js";
 import { compaction, grow, growth, rollingRestart, scrape } from "./loads/operations.js";
+import { ordinaryDays } from "./loads/ordinary-day.js";
 import { overload } from "./loads/overload.js";
 import { parkedPartitions } from "./loads/parked-partitions.js";
 import { lacksPython, PYTHON_PARTS, pythonJobs } from "./loads/python-jobs.js";
@@ -88,6 +89,8 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
       title: "5,000 records/s spread over 1,000 partitions",
       ...steady("produce", { partitions: 1_000, keys: 10_000, rate: 5_000 }, { partitions: 10, rate: 500 }),
     },
+
+    ...ordinaryDays,
 
     streams: {
       title: "Send and Follow at a broker that does not lead, 100 B records",

@@ -5,8 +5,8 @@ import java.util.concurrent.*;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The load of rocketmq.ts, for either client. Each line of the input is the length of a turn in milliseconds, and gets one line of JSON. One process runs all
- * turns, so that its compiled code stays in use.
+ * The load of rocketmq.ts, for either client. Each line of the input is the length of a turn in milliseconds, optionally with the sends of a second, and gets one
+ * line of JSON. One process runs all turns, so that its compiled code stays in use.
  */
 public class RocketmqTurns {
   interface Client {
@@ -42,7 +42,10 @@ public class RocketmqTurns {
       }
       awaitConsumer();
       var input = new BufferedReader(new InputStreamReader(System.in));
-      for (String line; (line = input.readLine()) != null; ) answers.println(turn(sender, senders, Double.parseDouble(line)));
+      for (String line; (line = input.readLine()) != null; ) {
+        var words = line.split(" ");
+        answers.println(turn(sender, senders, Double.parseDouble(words[0]), words.length > 1 ? 1e9 / Double.parseDouble(words[1]) : 0));
+      }
     } catch (Exception failure) {
       failure.printStackTrace();
     }
@@ -56,17 +59,22 @@ public class RocketmqTurns {
     room.release();
   }
 
-  /** Each sender has a thread, and awaits each message. The time ends when the consumer has all messages. */
-  static String turn(Sender sender, int senders, double durationMs) throws Exception {
+  /** Each sender has a thread, and awaits each message. The sends of all threads begin `intervalNs` apart, or later. The time ends when the consumer has all messages. */
+  static String turn(Sender sender, int senders, double durationMs, double intervalNs) throws Exception {
     acknowledgementsNs.clear();
     deliveriesNs.clear();
     failures.set(0);
     long began = System.nanoTime();
+    var turns = new AtomicLong();
     var threads = new ArrayList<FutureTask<Void>>();
     while (threads.size() < senders) {
       var thread = new FutureTask<Void>(() -> {
-        do sendOne(sender);
-        while (System.nanoTime() - began < durationMs * 1e6);
+        do {
+          long dueNs = (long) (turns.getAndIncrement() * intervalNs);
+          if (dueNs > durationMs * 1e6) break;
+          TimeUnit.NANOSECONDS.sleep(began + dueNs - System.nanoTime());
+          sendOne(sender);
+        } while (System.nanoTime() - began < durationMs * 1e6);
         return null;
       });
       threads.add(thread);

@@ -11,6 +11,7 @@ import { leavingDiskQuiet } from "../leaving-disk-quiet.js";
 import { lineAsker, startProgram } from "../programs.js";
 import type { Figures, Scenario, Setup, Work } from "../scenario.js";
 import { type Brokers, type KafkaLoad, onKafka, onQuire, startQuire, WARM_UP_SECONDS } from "./kafka-brokers.js";
+import type { DayTurn } from "./ordinary-day.js";
 
 const SOURCES = join(ROOT, "scripts", "bench", "loads", "go");
 /** Kafka's default for `flush.messages`. */
@@ -40,7 +41,7 @@ const PAIRS: ReadonlyMap<string, Shape> = new Map(
   ),
 );
 
-const obstacle: NonNullable<Scenario["obstacle"]> = (peer) =>
+export const goObstacle: NonNullable<Scenario["obstacle"]> = (peer) =>
   spawnSync("go", ["version"]).status === 0 ? peer && missingJava() : "needs Go";
 
 function goProgram(): string {
@@ -53,6 +54,8 @@ function goProgram(): string {
     "load",
   );
 }
+
+const argumentsOf = (flags: object): string[] => Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
 
 /** Creates a topic and connects the clients before `use`, and deletes the topic afterwards. */
 function withClients<Result>(
@@ -71,9 +74,8 @@ function withClients<Result>(
     bulk: isBulk,
     clients: setup.isSmoke ? 4 : 64,
   };
-  const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
   return leavingDiskQuiet(async () => {
-    const program = startProgram(goProgram(), args);
+    const program = startProgram(goProgram(), argumentsOf(flags));
     const exited = once(program, "exit");
     const ask = lineAsker<Record<"records" | "recordsPerSecond" | "cpuSeconds", number>>(program, "the Go client");
     await ask("0");
@@ -89,6 +91,16 @@ function withClients<Result>(
     if ((await exited)[0] !== 0) throw new Error(`the Go client has failed before it deleted ${topic}`);
     return result;
   });
+}
+
+/** Starts three producers that send `rate` records a second to a new topic, and three consumers. */
+export async function startPacedClients({ fsync }: Setup, brokers: Brokers, rate: number) {
+  const topic = "day";
+  const flags = { brokers: brokers.addresses.join(), topic, create: fsync ? 1 : NEVER, rate };
+  const ask = lineAsker<DayTurn>(startProgram(goProgram(), argumentsOf(flags)), "the Go client");
+  await ask("0");
+  await brokers.onTopic?.(topic, fsync);
+  return (durationMs: number) => ask(String(durationMs / 1_000));
 }
 
 /** Warms up with all shapes in turn. A turn measures the shape of its part, or else small clients. */
@@ -107,7 +119,7 @@ function comparison(shapes: readonly Shape[]): Omit<Scenario, "title"> {
         return await brokers.meter(() => run(seconds));
       });
   };
-  return { load: onQuire(load), peers: { kafka: onKafka(load) }, obstacle };
+  return { load: onQuire(load), peers: { kafka: onKafka(load) }, obstacle: goObstacle };
 }
 
 export const goClients = comparison([SMALL]);
@@ -132,4 +144,7 @@ async function coldAndWarm(setup: Setup): Promise<Figures> {
   });
 }
 
-export const coldBrokers: Omit<Scenario, "title"> = { load: async (setup) => () => coldAndWarm(setup), obstacle };
+export const coldBrokers: Omit<Scenario, "title"> = {
+  load: async (setup) => () => coldAndWarm(setup),
+  obstacle: goObstacle,
+};

@@ -14,7 +14,7 @@ const SMOKE_CLIENTS = 10;
 const RETURNING_DEVICES = 100;
 const SESSIONS_PER_REPORT = 100_000;
 
-async function startQuire(setup: Setup): Promise<MqttServers & { readonly cluster: Cluster }> {
+export async function startQuire(setup: Setup): Promise<MqttServers & { readonly cluster: Cluster }> {
   const cluster = await startCluster(setup, { listenerPortBases: { mqtt: "free" } });
   await cluster.createTopic(DEFAULT_MQTT_TOPIC, { partitions: 1 });
   return {
@@ -26,7 +26,7 @@ async function startQuire(setup: Setup): Promise<MqttServers & { readonly cluste
   };
 }
 
-async function startClients(addresses: readonly string[]) {
+export async function startClients(addresses: readonly string[]) {
   const clients = startWorker<MqttCalls>(new URL("mqtt-program.js", import.meta.url), "devices");
   await clients.call("untilServing", addresses);
   return clients;

@@ -65,7 +65,13 @@ function workOf({ count, failures, backlog, sendSeconds, seconds, acknowledgemen
   return { count, figures };
 }
 
-async function warmUpClient(setup: Setup, port: Port, { addresses, meter, enter = [] }: Brokers): Promise<Turn> {
+/** Warms up and returns the turn. `ask` sends a line to RocketmqTurns.java. */
+export type RocketmqLoad = (setup: Setup, meter: Meter, ask: (line: string) => Promise<Measured>) => Promise<Turn>;
+
+const atFullSpeed: RocketmqLoad = (setup, meter, ask) =>
+  warmUp(setup, { warmUpSeconds: WARM_UP_SECONDS, meter, run: async (ms) => workOf(await ask(String(ms))) });
+
+async function startClient(setup: Setup, port: Port, { addresses, enter = [] }: Brokers) {
   const { pom, name, version, program } = CLIENTS[port];
   const sources = ["RocketmqTurns", program].map((each) => join(ROOT, `scripts/bench/loads/${each}.java`));
   const client = mavenJars(sourceOf(pom), name, version, ...sources);
@@ -83,19 +89,14 @@ async function warmUpClient(setup: Setup, port: Port, { addresses, meter, enter 
     ...[`-Duser.home=${tmpdir()}`, "-cp", [client.folder, join(client.folder, "*")].join(delimiter)],
     ...[program, addresses.join(";"), TOPIC, GROUP, String(setup.isSmoke ? 4 : SENDERS)],
   ];
-  const ask = askerOf<Measured>(startProgram(command, args), `${program}.java`);
-  const run = async (durationMs: number): Promise<Work> => workOf(await ask(String(durationMs)));
-  return await warmUp(setup, { warmUpSeconds: WARM_UP_SECONDS, meter, run });
+  return askerOf<Measured>(startProgram(command, args), `${program}.java`);
 }
 
-const onQuire =
-  (port: Port): Load =>
-  async (setup) => {
-    const cluster = await startCluster(setup, { listenerPortBases: { [port]: "free" } });
-    await cluster.createTopic(TOPIC, { partitions: PARTITIONS, replicas: 3 });
-    const addresses = cluster.local.listenerAddresses(port);
-    return await warmUpClient(setup, port, { addresses, meter: cluster.meter("message") });
-  };
+async function startQuire(setup: Setup, port: Port): Promise<Brokers> {
+  const cluster = await startCluster(setup, { listenerPortBases: { [port]: "free" } });
+  await cluster.createTopic(TOPIC, { partitions: PARTITIONS, replicas: 3 });
+  return { addresses: cluster.local.listenerAddresses(port), meter: cluster.meter("message") };
+}
 
 const peerOptions = (setup: Setup, settings = {}) => ({
   folder: createFolder("rocketmq"),
@@ -105,26 +106,32 @@ const peerOptions = (setup: Setup, settings = {}) => ({
   settings: { ...PEER_SETTINGS, ...settings },
 });
 
-const onOneBroker: Load = async (setup) => {
+async function startOneBroker(setup: Setup): Promise<Brokers> {
   await ROCKETMQ.install();
   const server = await startRocketmq(peerOptions(setup));
-  const meter = cpuMeter([server], "message");
-  return await warmUpClient(setup, "rocketmq", { addresses: [server.address], enter: server.enter, meter });
-};
+  return { addresses: [server.address], enter: server.enter, meter: cpuMeter([server], "message") };
+}
 
-const onMasterAndReplica: Load = async (setup) => {
+async function startMasterAndReplica(setup: Setup): Promise<Brokers> {
   await ROCKETMQ.install();
   const master = await startRocketmq(peerOptions(setup, MASTER_SETTINGS));
   const replica = await startReplica(master, peerOptions(setup));
-  const meter = cpuMeter([master, replica], "message");
-  return await warmUpClient(setup, "rocketmq-remoting", { addresses: [master.nameServer], enter: master.enter, meter });
-};
+  return { addresses: [master.nameServer], enter: master.enter, meter: cpuMeter([master, replica], "message") };
+}
 
-const scenarioOf = (port: Port, peer: Load): Omit<Scenario, "title"> => ({
-  load: onQuire(port),
-  peers: { rocketmq: peer },
-  obstacle: (peer) => missingJava() ?? ((peer && lacks("unshare", "nsenter", "ip")) || undefined),
-});
+export function rocketmqScenario(port: Port, load: RocketmqLoad): Omit<Scenario, "title"> {
+  const on =
+    (start: (setup: Setup, port: Port) => Promise<Brokers>): Load =>
+    async (setup) => {
+      const brokers = await start(setup, port);
+      return await load(setup, brokers.meter, await startClient(setup, port, brokers));
+    };
+  return {
+    load: on(startQuire),
+    peers: { rocketmq: on(port === "rocketmq" ? startOneBroker : startMasterAndReplica) },
+    obstacle: (peer) => missingJava() ?? ((peer && lacks("unshare", "nsenter", "ip")) || undefined),
+  };
+}
 
-export const rocketmq = scenarioOf("rocketmq", onOneBroker);
-export const rocketmqRemoting = scenarioOf("rocketmq-remoting", onMasterAndReplica);
+export const rocketmq = rocketmqScenario("rocketmq", atFullSpeed);
+export const rocketmqRemoting = rocketmqScenario("rocketmq-remoting", atFullSpeed);

@@ -32,6 +32,7 @@ var (
 	seconds       = flag.Float64("seconds", 0, "the length of the only turn; without it, each line of the input is the length of a turn")
 	clients       = flag.Int("clients", 64, "separate clients that await each record")
 	isBulk        = flag.Bool("bulk", false, "run one producer with large batches and one consumer instead")
+	rate          = flag.Float64("rate", 0, "send this many records a second with three producers and three consumers instead")
 	recordBytes   = flag.Int("bytes", 1024, "the size of a record")
 	compression   = flag.String("compression", "none", "none, gzip, snappy, lz4 or zstd")
 	flushMessages = flag.String("create", "", "create the topic with this flush.messages, and delete it at the end")
@@ -59,6 +60,8 @@ func main() {
 	start := smallClients
 	if *isBulk {
 		start = bulk
+	} else if *rate > 0 {
+		start = paced
 	}
 	stalled := failAfter(patience)
 	run := start(untilLed(admin), []byte(strings.Repeat("x", *recordBytes)))
@@ -77,8 +80,12 @@ func turn(run load) {
 	defer failAfter(length + patience).Stop()
 	began, cpuBefore := time.Now(), cpuSeconds()
 	records := run(began.Add(length))
-	rate := float64(records) / time.Since(began).Seconds()
-	fmt.Printf("{\"records\":%d,\"recordsPerSecond\":%.1f,\"cpuSeconds\":%.3f}\n", records, rate, cpuSeconds()-cpuBefore)
+	if *rate > 0 {
+		printDeliveries()
+		return
+	}
+	perSecond := float64(records) / time.Since(began).Seconds()
+	fmt.Printf("{\"records\":%d,\"recordsPerSecond\":%.1f,\"cpuSeconds\":%.3f}\n", records, perSecond, cpuSeconds()-cpuBefore)
 }
 
 // Each client sends to the partitions in turn, and awaits each acknowledgement.
