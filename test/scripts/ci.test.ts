@@ -29,6 +29,7 @@ test("every run has the checks, all tests, a slice of each simulation and a clie
   assert.match(stdout, /^npm run check .*^npm test -- --all/ms);
   for (const protocol of ["kafka", "amqp", "mqtt", "rocketmq"])
     assert.match(stdout, new RegExp(`^npm run test:${protocol} .*--only`, "m"));
+  assert.match(stdout, /^== node_24\nnpm test .*\nnpm run demo/m);
   assert.ok(simulationsIn(stdout).has("--queues"));
   assert.deepEqual(simulationsIn(stdout), simulationsIn(run(["simulation"]).stdout));
 });
