@@ -3,16 +3,26 @@ import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { features } from "../../base/feature-level.js";
 import { limits } from "../../base/limits.js";
+import type { DataPlane } from "../../core/broker/data-plane-port.js";
 import type { CommittedOffset, ShownOffsetQuery } from "../../core/broker/group-offsets/group-offsets-port.js";
+import type { ClusterView } from "../../core/cluster/view.js";
 import { onTopic } from "./needs.js";
 import type { AskPartitions } from "./peers/peer-call.js";
+import type { Peers } from "./peers/peers.js";
 import type { GroupOffset } from "./request-types.js";
-import type { Routing } from "./routing.js";
 
 export type ShownOffset = GroupOffset & Pick<CommittedOffset, "nextOffset">;
 export type AskParkedOffsets = AskPartitions<ShownOffsetQuery, ShownOffset | null>;
 
-export const defineParkedOffsets = (routing: Routing): AskParkedOffsets =>
+/** The parts of a broker's routing that these lookups use. */
+interface OffsetRouting {
+  readonly view: ClusterView;
+  readonly dataPlane: DataPlane;
+  readonly peers: Peers;
+  readonly parkedOffsets: AskParkedOffsets;
+}
+
+export const defineParkedOffsets = (routing: OffsetRouting): AskParkedOffsets =>
   routing.peers.defineForPartitions<ShownOffsetQuery, ShownOffset | null>({
     kind: "parked-offsets",
     feature: features.parking,
@@ -32,7 +42,7 @@ export const defineParkedOffsets = (routing: Routing): AskParkedOffsets =>
  * partitions answer first, so that these stay closed. `askLeaders` answers the other queries.
  */
 export async function shownOffsets<Query extends ShownOffsetQuery, Answer>(
-  { view, parkedOffsets }: Pick<Routing, "view" | "parkedOffsets">,
+  { view, parkedOffsets }: Pick<OffsetRouting, "view" | "parkedOffsets">,
   queries: readonly Query[],
   askLeaders: (queries: readonly Query[]) => Promise<(Answer | QuireError)[]>,
   call: CallContext,
