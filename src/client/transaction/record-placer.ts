@@ -59,6 +59,8 @@ export class RecordPlacer {
       if (record.clusterId && record.clusterId !== cache.clusterId) throw otherCluster(record, cache.clusterId);
       const route = cache.topic(topic);
       if (route === undefined) return record;
+      // The route may be from the answer to `create` or `update`, and would then never get its missing leaders.
+      if (previous?.topic !== topic) this.#metadata.follow(topic);
       if (record.job !== undefined) checkLevel(record.job, cache.featureLevel);
       const partitions = route.partitions.length;
       if (partition !== undefined && (!Number.isSafeInteger(partition) || partition < 0))

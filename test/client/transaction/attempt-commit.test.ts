@@ -73,3 +73,19 @@ test("a late acknowledgement of an aborted attempt does not change the positions
     assert.deepEqual([[records[at]?.partition, records[at]?.offset]], found);
   }
 });
+
+test("a transaction learns of a leader that was missing when its client changed the topic", async (context) => {
+  const { cluster, quire } = await clusterWithTopic(context);
+  await quire.topic("single").create({ partitions: 1, replicas: 1 });
+  const leader = await leaderOf(quire.topic("single"));
+  cluster.kill(leader);
+  await cluster.clock.advance("10s");
+  const other = await cluster.connect();
+  const topic = other.topic<number>("single");
+  const { partitionStates } = await topic.update({ settings: { retentionMs: 3_600_000 } });
+  assert.equal(partitionStates[0]?.leader, undefined);
+  cluster.restart(leader);
+  await other.transaction((tx) => tx.send(topic, 7));
+  for await (const { value } of topic.read({ to: "latest" })) return assert.equal(value, 7);
+  assert.fail("the record is missing");
+});
