@@ -171,13 +171,13 @@ export class Parker {
       ),
     );
     const refused = new Set(refusals.flat());
+    const atMs = clock.monotonicMs();
     // If the leader stays, its next message opens the followers again.
     const closing = planned.map(({ leader, parking }) => {
       const isSame = this.#idleUntilMs(leader) >= (parking.dueMs ?? Number.POSITIVE_INFINITY);
       const closed = isSame && !refused.has(leader.replicaSetId) ? this.#park(leader, parking) : undefined;
-      // The first record of a new partition says nothing about the next one.
-      if (closed !== undefined && parking.endOffset > 0)
-        this.#comebacks.noteParked(leader.replicaSetId, clock.monotonicMs());
+      if (closed !== undefined)
+        this.#comebacks.noteParked(leader.replicaSetId, { atMs, wasEmpty: parking.endOffset === 0 });
       return closed;
     });
     await Promise.all(closing);

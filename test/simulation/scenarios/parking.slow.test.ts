@@ -103,6 +103,23 @@ test("partitions that are used every few seconds stay open, up to ten times the 
     );
 });
 
+test("empty partitions that are read every few seconds stay open too, but not those that get their first record", () =>
+  parking(
+    async (scenario, { topic }) => {
+      const countOpen = (): number => (scenario.brokers[0]?.replicas?.size ?? 0) - 1;
+      for (const _ of numbers(4)) {
+        assert.deepEqual(await valuesOf(topic), []);
+        await scenario.sleep(5 * SECOND_MS);
+      }
+      assert.equal(countOpen(), 24);
+      await Promise.all(numbers(24).map((partition) => topic.send(0, { partition })));
+      await scenario.sleep(5 * SECOND_MS);
+      assertBetween(countOpen(), 0, 3);
+    },
+    { partitions: 24 },
+    { "parking-open-replicas-max": "3" },
+  ));
+
 test("after all brokers are killed, a parked partition stays closed, counts as healthy, and serves", () =>
   parking(async (scenario, client) => {
     await client.topic.send(0);
