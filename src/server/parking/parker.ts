@@ -18,6 +18,7 @@ import type { LocalReplica } from "../../core/replica/replica.js";
 import type { Parking } from "../../core/replica/replica-ports.js";
 import { brokersOnly } from "../routing/needs.js";
 import type { AskBroker } from "../routing/peers/peer-call.js";
+import { Bursts } from "./bursts.js";
 import { Comebacks } from "./comebacks.js";
 import { basisOf } from "./parking-basis.js";
 import { LEAD_MS, type ParkingParts } from "./parking-parts.js";
@@ -49,6 +50,8 @@ const RETRY_IDLE_TIMES = 10;
 const COMEBACK_IDLE_TIMES = 20;
 /** Such partitions stay open until the broker has this many times `openReplicasMax`. */
 const COMEBACK_FACTOR = 10;
+/** During a burst, parking waits until this many times `openReplicasMax` are open, which fits the largest topic. */
+const BURST_FACTOR = 5;
 
 /**
  * Parks the partitions that this broker leads, beginning with those that have been idle for longest, while it has too
@@ -59,7 +62,9 @@ export class Parker {
   readonly #askToPark: AskBroker<{ readonly proposals: readonly Proposal[] }, readonly ReplicaSetId[]>;
   readonly #retryMs = new WeakMap<LocalReplica, number>();
   readonly #comebacks = new Comebacks();
+  readonly #bursts = new Bursts();
   readonly #parkings: Counter;
+  #parkedCount = 0;
   #timer: Timer | undefined;
   #state: "new" | "running" | "stopped" = "new";
 
@@ -106,7 +111,7 @@ export class Parker {
 
   async #round(): Promise<void> {
     const { replicas, lane, clock, settings } = this.#options;
-    if (!this.#mayPark()) return;
+    if (!this.#mayPark() || this.#yieldsToBurst()) return;
     this.#comebacks.forgetBefore(clock.monotonicMs() - COMEBACK_IDLE_TIMES * settings.idleMs);
     let led = 0;
     const idle: LocalReplica[] = [];
@@ -125,11 +130,17 @@ export class Parker {
     const chosen = idle
       .sort((a, b) => Number(cameBack(a)) - Number(cameBack(b)) || a.usedMs - b.usedMs)
       .filter((replica, at) => at < (cameBack(replica) ? forcedShare : share) || replica.usedMs < longAgoMs);
-    while (chosen.length > 0 && this.#mayPark()) {
+    while (chosen.length > 0 && this.#mayPark() && !this.#yieldsToBurst()) {
       lane.owe(chosen.length / WAITING_AT_FULL_DEBT);
       await this.#parkAll(chosen.splice(0, PARTITIONS_PER_REQUEST));
     }
     lane.owe(0);
+  }
+
+  #yieldsToBurst(): boolean {
+    const { replicas, clock, settings } = this.#options;
+    const now = { openings: replicas.size + this.#parkedCount, atMs: clock.monotonicMs() };
+    return this.#bursts.observe(now, settings) && this.#excess < (BURST_FACTOR - 1) * settings.openReplicasMax;
   }
 
   #mayPark(): boolean {
@@ -251,8 +262,10 @@ export class Parker {
     if (term !== parking.term || log.lastIndex !== parking.lastIndex || this.#state !== "running") return undefined;
     if (basisOf(this.#options, replicaSetId) !== parking.basis) return undefined;
     const closed = replicas.park(replica, parking);
-    if (closed !== undefined) this.#parkings.add();
-    return closed?.catch((error: unknown) => {
+    if (closed === undefined) return undefined;
+    this.#parkings.add();
+    this.#parkedCount += 1;
+    return closed.catch((error: unknown) => {
       logger.warn({ replicaSetId, error }, "could not park a replica; it is opened again");
       replicas.parked.onNeeded(replicaSetId);
     });

@@ -120,6 +120,25 @@ test("empty partitions that are read every few seconds stay open too, but not th
     { "parking-open-replicas-max": "3" },
   ));
 
+test("while partitions are opened one after another, none is parked below five times the limit", () =>
+  parking(
+    async (scenario, { topic }) => {
+      const countOpen = (): number => (scenario.brokers[0]?.replicas?.size ?? 0) - 1;
+      await scenario.until(() => countOpen() === 0, 3 * MINUTE_MS);
+      const openCounts: number[] = [];
+      for (const partition of numbers(40)) {
+        await topic.send(0, { partition });
+        await scenario.sleep(SECOND_MS / 2);
+        openCounts.push(countOpen());
+      }
+      assert.equal(openCounts[18], 19);
+      assertBetween(Math.max(...openCounts), 19, 24);
+      await scenario.until(() => countOpen() <= 4, 10 * SECOND_MS);
+    },
+    { partitions: 40 },
+    { "parking-open-replicas-max": "4" },
+  ));
+
 test("after all brokers are killed, a parked partition stays closed, counts as healthy, and serves", () =>
   parking(async (scenario, client) => {
     await client.topic.send(0);
