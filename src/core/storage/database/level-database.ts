@@ -142,7 +142,15 @@ class LevelDatabase implements Database {
     const id = this.#scans++;
     const next = () => this.#call((level) => level.call("scan", id, prefix));
     try {
-      for (let entries = await next(); entries.length > 0; entries = await next()) yield* entries;
+      for (let scanned = await next(); scanned.keys.length > 0; scanned = await next()) {
+        const { keys, sizes, values } = scanned;
+        let end = 0;
+        for (const [at, key] of keys.entries()) {
+          const start = end;
+          end += Number(sizes[at]);
+          yield [key, values.subarray(start, end)];
+        }
+      }
     } finally {
       // It fails only if the database is closed or its process has ended, which ends the scan too.
       await this.#call((level) => level.call("endScan", id)).catch(() => undefined);

@@ -182,6 +182,8 @@ async function keepRefused({ database, note }: Copy, openings: number): Promise<
 
 /** Copies the content of `source` to `target`. A damaged target is replaced by a new database. */
 async function restore(databases: Databases, source: Copy, target: Copy): Promise<Database> {
+  const isSame = target.note?.sequence === source.note?.sequence && target.content.sum === source.content.sum;
+  if (source.isWhole && target.isWhole && isSame) return opened(target);
   if (target.isWhole) return copyEntries(source, opened(target), target.content);
   await target.database?.close();
   await databases.remove(target.folder);

@@ -23,6 +23,13 @@ interface Scan {
   close(): Promise<void>;
 }
 
+/** The values are joined, because each buffer in a message costs a call of JavaScript in both processes. */
+export interface ScannedEntries {
+  readonly keys: readonly string[];
+  readonly sizes: readonly number[];
+  readonly values: Buffer;
+}
+
 let level: Level<string, Buffer>;
 const scans = new Map<number, Scan>();
 
@@ -43,11 +50,17 @@ export const levelCalls = {
   batch: (changes: Change[]): Promise<void> => level.batch(changes, { ...OPERATION_FIELDS, sync: true }),
 
   /** Begins or continues a scan. Returns no entries at its end. */
-  scan(id: number, prefix: string): Promise<[string, Buffer][]> {
+  async scan(id: number, prefix: string): Promise<ScannedEntries> {
     const options = { gte: prefix, lt: `${prefix}${END}`, highWaterMarkBytes: SCAN_BYTES };
     const scan = scans.get(id) ?? level.iterator(options);
     scans.set(id, scan);
-    return scan.nextv(SCAN_ENTRIES);
+    const entries = await scan.nextv(SCAN_ENTRIES);
+    const values = entries.map(([, value]) => value);
+    return {
+      keys: entries.map(([key]) => key),
+      sizes: values.map(({ length }) => length),
+      values: Buffer.concat(values),
+    };
   },
 
   async endScan(id: number): Promise<void> {
