@@ -11,6 +11,10 @@ const USUAL_BYTES = 8 * MIB;
  * like a slow link.
  */
 const BYTES_PER_MS_MIN = 32;
+/** The time for each partition, which may be parked. An aborted attempt costs each of them two entries. */
+const PARTITION_MS = 2;
+
+const roundUp = (ms: number): number => TIMEOUT_MS_MIN * 2 ** Math.ceil(Math.log2(ms / TIMEOUT_MS_MIN));
 
 /**
  * Chooses the timeout of an attempt to commit. If this client dies, readers wait that long, so it is short: four times
@@ -26,8 +30,11 @@ export class AttemptTimeout {
   forBytes(bytes: number, remainingMs = Number.POSITIVE_INFINITY): number {
     const usualMs =
       Math.min(TIMEOUT_MS_MAX, Math.max(TIMEOUT_MS_MIN, 4 * this.#recentMs)) * Math.max(1, bytes / USUAL_BYTES);
-    const wantedMs = Math.max(usualMs, Math.min(this.#extendedMs, remainingMs));
-    return TIMEOUT_MS_MIN * 2 ** Math.ceil(Math.log2(wantedMs / TIMEOUT_MS_MIN));
+    return roundUp(Math.max(usualMs, Math.min(this.#extendedMs, remainingMs)));
+  }
+
+  forPartitions(count: number): number {
+    return roundUp(Math.max(TIMEOUT_MS_MIN, count * PARTITION_MS));
   }
 
   ended(durationMs: number): void {

@@ -226,14 +226,14 @@ export class Committer {
     kind: "usual" | "suspect",
     taken: readonly Waiting[],
     bytes: number,
-    { keyedRoutes }: RecordPlacer,
+    { keyedRoutes, partitions }: RecordPlacer,
   ): Promise<void> {
     const { clock } = this.#parts.ports;
     const beginMs = clock.monotonicMs();
     this.#running[kind] += 1;
     const requests = taken.map(({ request }) => request);
     const remainingMs = requests.reduce((longest, { deadlineMs }) => Math.max(longest, deadlineMs - beginMs), 0);
-    const timeoutMs = this.#timeout.forBytes(bytes, remainingMs);
+    const timeoutMs = Math.max(this.#timeout.forBytes(bytes, remainingMs), this.#timeout.forPartitions(partitions));
     const fateOf = await attemptCommit(this.#attemptParts, { requests, keyedRoutes }, timeoutMs);
     this.#running[kind] -= 1;
     const durationMs = clock.monotonicMs() - beginMs;

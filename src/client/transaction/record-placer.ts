@@ -34,6 +34,11 @@ export class RecordPlacer {
     this.#random = random;
   }
 
+  /** The number of partitions of all ready requests. */
+  get partitions(): number {
+    return this.#participants.size;
+  }
+
   /**
    * Sets the partition of each record. Returns `ready` if all partitions of the request have leaders. A request that
    * began without them would hold up the readers of its other partitions. Returns a record whose topic or partition

@@ -14,6 +14,14 @@ test("the timeout grows with slow and large attempts, and returns to one second"
   assert.equal(timeout.forBytes(0), 1_000);
 });
 
+test("an attempt with more than 500 partitions gets more than a second from the start", () => {
+  const timeout = new AttemptTimeout();
+  assert.deepEqual(
+    [0, 500, 501, 10_000].map((count) => timeout.forPartitions(count)),
+    [1_000, 1_000, 2_000, 32_000],
+  );
+});
+
 test("a quota extends the timeout as far as deadlines and coordinators allow, until attempts are fast again", () => {
   const timeout = new AttemptTimeout();
   timeout.throttled(8_000);
