@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
 import { type ChannelModel, type ConfirmChannel, connect } from "amqplib";
 import { limits, queueLimits } from "../../src/base/limits.js";
 import { amqpLimits, temporaryLimits } from "../../src/protocols/amqp/model/amqp-limits.js";
@@ -9,6 +10,9 @@ import { AT_ONCE, numbersBelow, type Trials } from "./trial.js";
 
 /** The elections in parked queues share their syncs only if they happen together. */
 const QUEUES_PER_CONFIRM = 10;
+/** The share of the queues in which a broken link between two brokers may change the order of two messages. */
+const DISORDERED_SHARE_MAX = 1 / 1_000;
+const POLL_MS = 100;
 const CONFIRMS_EVERY = 1_000;
 const BOUND_QUEUES = 100;
 /** The exchanges that each virtual host begins with count for the limit. */
@@ -52,6 +56,29 @@ async function publishEach(
   await channel.waitForConfirms();
 }
 
+/**
+ * Takes the message with this number, and returns whether it came first. A message on a link that breaks returns with
+ * the end of its lease, and a failover may forget an acknowledgement. Later messages are put back.
+ */
+async function takeNumber(channel: ConfirmChannel, queue: string, wanted: number): Promise<boolean> {
+  const later: Buffer[] = [];
+  const endMs = performance.now() + 2 * amqpLimits.leaseMs;
+  for (let isFirst = true; performance.now() < endMs; isFirst = false) {
+    const message = await channel.get(queue, { noAck: true });
+    if (message === false) {
+      await sleep(POLL_MS);
+      continue;
+    }
+    const number = Number(String(message.content));
+    if (number > wanted) later.push(message.content);
+    if (number !== wanted) continue;
+    for (const content of later) channel.sendToQueue(queue, content);
+    await channel.waitForConfirms();
+    return isFirst;
+  }
+  return assert.fail(`${queue} has lost message ${wanted}`);
+}
+
 /** Returns a function to call for each delivery, and a promise of the last one. */
 function countDown(count: number) {
   let [left, done] = [count, (): void => {}];
@@ -71,8 +98,9 @@ export const AMQP_TRIALS: Trials = {
       create: () => onChannels(cluster, count, (channel, at) => channel.assertQueue(`queue-${at}`, QUORUM)),
       add: async (at) => (await openChannel(cluster)).assertQueue(`queue-${at}`, QUORUM),
       // One message stays in each queue, so that the second round gets the one from before the restart.
-      use: (round) =>
-        onChannels(cluster, Math.ceil(count / QUEUES_PER_CONFIRM), async (channel, group) => {
+      async use(round) {
+        const disordered: string[] = [];
+        await onChannels(cluster, Math.ceil(count / QUEUES_PER_CONFIRM), async (channel, group) => {
           const first = group * QUEUES_PER_CONFIRM;
           const names = Array.from(
             numbersBelow(Math.min(QUEUES_PER_CONFIRM, count - first)),
@@ -81,11 +109,10 @@ export const AMQP_TRIALS: Trials = {
           for (const name of names)
             for (const text of round === 0 ? ["0", "1"] : ["2"]) channel.sendToQueue(name, Buffer.from(text));
           await channel.waitForConfirms();
-          for (const name of names) {
-            const message = await channel.get(name, { noAck: true });
-            assert.equal(message && String(message.content), String(round));
-          }
-        }),
+          for (const name of names) if (!(await takeNumber(channel, name, round))) disordered.push(name);
+        });
+        assert.ok(disordered.length <= count * DISORDERED_SHARE_MAX, `the order has changed in ${disordered}`);
+      },
     }),
   },
 
