@@ -26,7 +26,7 @@ export const machineMemory = (): Pick<MemoryFacts, "machineBytes" | "limitBytes"
 export const heapFlagsOf = ({ flags, environment }: NodeStart): string[] =>
   [...(environment["NODE_OPTIONS"] ?? "").replaceAll('"', "").split(" "), ...flags]
     .map((flag) => flag.replaceAll("_", "-").replace(/^--?/, "--"))
-    .filter((flag) => /^--[a-z-]*(-space-size|-heap-size|heap-growing|pretenuring)/.test(flag));
+    .filter((flag) => /^--[a-z-]*(-space-size|-heap-size|heap-growing|growth-factor|pretenuring)/.test(flag));
 
 /** Adds what a plan needs and `given` leaves open. A second call adds nothing. */
 export function plannedStart(plan: HeapPlan, given: NodeStart): NodeStart {
@@ -35,7 +35,7 @@ export function plannedStart(plan: HeapPlan, given: NodeStart): NodeStart {
     givenFlags.some((other) => decided.test(other)) ? [] : [flag];
   return {
     flags: [
-      ...unless(/semi-space|max-heap/, `--max-semi-space-size=${plan.semiSpaceMibMax}`),
+      ...unless(/semi-space-size|max-heap/, `--max-semi-space-size=${plan.semiSpaceMibMax}`),
       // The user's own maximum may be below the initial size.
       ...unless(/old-space|-heap-size/, `--initial-old-space-size=${plan.oldSpaceInitialMib}`),
       ...unless(/max-old-space|max-heap/, `--max-old-space-size=${plan.oldSpaceMibMax}`),

@@ -17,6 +17,7 @@ import {
   type NodeStart,
   plannedStart,
 } from "../../base/heap/node-start.js";
+import { YoungGrowth } from "../../base/heap/young-growth.js";
 import { MIB } from "../../base/limits.js";
 import type { Logger } from "../../base/ports.js";
 import { PerformanceObserver, performanceConstants } from "../../base/system-ports.js";
@@ -80,6 +81,7 @@ export function fitHeap(config: Config, logger: Logger): void {
   const heapMibMax = Math.round(v8.getHeapStatistics().heap_size_limit / MIB);
   if (!flags.some((flag) => flag.includes("pretenuring"))) v8.setFlagsFromString(NO_PRETENURING);
   if (!flags.some((flag) => flag.includes("heap-growing"))) steerGrowth(Math.min(oldSpaceMibMax, heapMibMax));
+  if (!flags.some((flag) => flag.includes("growth-factor"))) steerYoungGrowth();
   // These flags would replace the limits of threads that start later, such as the console's.
   for (const size of ["max-semi", "initial-old", "max-old"]) v8.setFlagsFromString(`--${size}-space-size=0`);
   const nodeFlags = flags.length === 0 ? "none, so Node chose the limit" : flags.join(" ");
@@ -92,9 +94,26 @@ function steerGrowth(oldSpaceMibMax: number): void {
   const allow = (liveMib: number): void =>
     v8.setFlagsFromString(`--heap-growing-percent=${growthPercent({ liveMib, oldSpaceMibMax })}`);
   allow(LIVE_MIB_AT_START);
+  afterCollections(performanceConstants.NODE_PERFORMANCE_GC_MAJOR, () =>
+    allow(v8.getHeapStatistics().used_heap_size / MIB),
+  );
+}
+
+function steerYoungGrowth(): void {
+  const growth = new YoungGrowth();
+  // It is set after each collection, because the start of a thread resets a factor below 2.
+  const allow = (): void => v8.setFlagsFromString(`--semi-space-growth-factor=${growth.factor}`);
+  allow();
+  afterCollections(performanceConstants.NODE_PERFORMANCE_GC_MINOR, (startsMs) => {
+    for (const startMs of startsMs) growth.collected(startMs);
+    allow();
+  });
+}
+
+/** Calls `run` soon after one or more garbage collections of a kind. */
+function afterCollections(kind: number, run: (startsMs: readonly number[]) => void): void {
   new PerformanceObserver((list) => {
-    const kinds = list.getEntries().map((entry) => (entry as { detail?: { kind: number } }).detail?.kind);
-    if (kinds.includes(performanceConstants.NODE_PERFORMANCE_GC_MAJOR))
-      allow(v8.getHeapStatistics().used_heap_size / MIB);
+    const entries = list.getEntries().filter((entry) => (entry as { detail?: { kind: number } }).detail?.kind === kind);
+    if (entries.length > 0) run(entries.map(({ startTime }) => startTime));
   }).observe({ entryTypes: ["gc"] });
 }

@@ -56,3 +56,10 @@ test("the sizes of a broker's heap do not replace the limit of a thread, such as
   const flags = ["--max-semi-space-size=32", "--max-old-space-size=900"];
   assert.equal(execFileSync(process.execPath, [...flags, program], { encoding: "utf8" }), "106\n");
 });
+
+test("V8 enlarges the space for new objects only when the broker has seen frequent collections", () => {
+  const program = fileURLToPath(new URL("young-growth-program.js", import.meta.url));
+  const output = execFileSync(process.execPath, ["--max-semi-space-size=32", program], { encoding: "utf8" });
+  const [atStart, afterRare, afterFrequent] = JSON.parse(output);
+  assert.ok(afterRare === atStart && afterFrequent > afterRare, output);
+});

@@ -1,0 +1,26 @@
+/** Fits the heap like a broker. Prints the size of the space for new objects in MiB, before and after two loads. */
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { getHeapSpaceStatistics } from "node:v8";
+import { silentLogger } from "../../../src/base/ports.js";
+import { fitHeap } from "../../../src/cli/machine/fit-heap.js";
+import { resolve } from "../../../src/node/settings.js";
+
+const youngMib = (): number =>
+  Number(getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space")?.space_size) / 2 ** 20;
+
+const survivors: object[] = Array(50_000).fill({});
+function allocate(): void {
+  for (let at = 0; at < survivors.length; at++) survivors[at] = { at };
+}
+
+fitHeap(resolve({ environment: {}, flags: {} }).config, silentLogger);
+for (let round = 0; round < 20; round++) allocate();
+const atStart = youngMib();
+// Within one turn of the event loop, the broker learns of no collection, as if they were rare.
+for (let round = 0; round < 200; round++) allocate();
+const afterRare = youngMib();
+for (let turn = 0; turn < 2_000 && youngMib() <= afterRare; turn++) {
+  allocate();
+  await nextTurn();
+}
+console.log(JSON.stringify([atStart, afterRare, youngMib()]));
