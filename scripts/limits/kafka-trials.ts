@@ -1,4 +1,3 @@
-import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import kafkajs, { type EachMessagePayload } from "kafkajs";
 import { kafkaGroupLimits, transactionLimits } from "../../src/base/limits.js";

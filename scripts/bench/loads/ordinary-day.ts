@@ -1,4 +1,4 @@
-/** A lightly loaded cluster: 300 acknowledged messages of 1 KiB a second, to six queues or partitions with consumers. */
+/** A lightly loaded cluster: 300 acknowledged messages of 1 KiB a second, to six queues or partitions. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { startCluster } from "../cluster.js";
 import { cpuLabel, cpuMeter } from "../costs.js";
