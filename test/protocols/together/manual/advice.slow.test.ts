@@ -15,6 +15,7 @@ const OTHER_FLAGS = Object.values({
   node: "--import --inspect --max-semi-space-size --max-old-space-size --initial-old-space-size",
   v8: "--interrupt-budget --max-inlined-bytecode-size-cumulative --heap-growing-percent --no-allocation-site-pretenuring",
   turbofan: "--invocation-count-for-turbofan",
+  youngGeneration: "--semi-space-growth-factor",
   threads: "--v8-pool-size",
   docker: "--build-arg --format --ulimit",
   helm: "--create-namespace --set --set-file --no-hooks",
