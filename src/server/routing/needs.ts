@@ -8,12 +8,18 @@ import { isSameFilter, normalFilter } from "../../base/filters/filter.js";
 import { suspendsRetentionLonger } from "../../base/queues/abandonment-rules.js";
 import { UNSET_QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.js";
 import { defaultQueueSettings, type QueueSettings } from "../../base/queues/queue-settings.js";
+import type { LocalQueues } from "../../core/broker/queues/local-queues.js";
 import type { ConfigureQueue } from "../../core/cluster/queue-info.js";
+import type { ClusterView } from "../../core/cluster/view.js";
 import { toChangeOwnedGroup, toDrainOwnedGroup, toTouchCompanionGroup, toUseOwnedGroup } from "./owner-permissions.js";
-import type { Routing } from "./routing.js";
+import type { Peers } from "./peers/peers.js";
 
 /** Resolves the ids in requests to names, and the kinds of requests between brokers to their rows. */
-export type Lookup = Pick<Routing, "view" | "queues" | "peers">;
+export interface Lookup {
+  readonly view: ClusterView;
+  readonly queues: LocalQueues;
+  readonly peers: Peers;
+}
 
 export const onTopic = (operation: Operation, name: string): Permission => ({ operation, resource: "topic", name });
 export const onGroup = (operation: Operation, name: string): Permission => ({ operation, resource: "group", name });
