@@ -33,8 +33,8 @@ export class AttemptTimeout {
     return roundUp(Math.max(usualMs, Math.min(this.#extendedMs, remainingMs)));
   }
 
-  forPartitions(count: number): number {
-    return roundUp(Math.max(TIMEOUT_MS_MIN, count * PARTITION_MS));
+  forPartitions(count: number, remainingMs = Number.POSITIVE_INFINITY): number {
+    return roundUp(Math.max(TIMEOUT_MS_MIN, Math.min(count * PARTITION_MS, remainingMs)));
   }
 
   ended(durationMs: number): void {

@@ -233,7 +233,10 @@ export class Committer {
     this.#running[kind] += 1;
     const requests = taken.map(({ request }) => request);
     const remainingMs = requests.reduce((longest, { deadlineMs }) => Math.max(longest, deadlineMs - beginMs), 0);
-    const timeoutMs = Math.max(this.#timeout.forBytes(bytes, remainingMs), this.#timeout.forPartitions(partitions));
+    const timeoutMs = Math.max(
+      this.#timeout.forBytes(bytes, remainingMs),
+      this.#timeout.forPartitions(partitions, remainingMs),
+    );
     const fateOf = await attemptCommit(this.#attemptParts, { requests, keyedRoutes }, timeoutMs);
     this.#running[kind] -= 1;
     const durationMs = clock.monotonicMs() - beginMs;

@@ -20,6 +20,7 @@ test("an attempt with more than 500 partitions gets more than a second from the 
     [0, 500, 501, 10_000].map((count) => timeout.forPartitions(count)),
     [1_000, 1_000, 2_000, 32_000],
   );
+  assert.equal(timeout.forPartitions(10_000, 4_000), 4_000);
 });
 
 test("a quota extends the timeout as far as deadlines and coordinators allow, until attempts are fast again", () => {
