@@ -19,6 +19,11 @@ const BYTES_PER_SNAPSHOT_BYTE = 8;
  */
 const SNAPSHOT_BYTES_PER_CUT_BYTE = 4;
 /**
+ * The log of a coordinator has no records, so no retention waits for its cuts, and its state can be larger than its
+ * segments. The end of a segment gets a snapshot only after this many times the size of the last one.
+ */
+const BYTES_PER_COORDINATOR_SNAPSHOT_BYTE = 2;
+/**
  * The maximum number of snapshots at the ends of segments. A log with more segments can be cut only at some of their
  * ends.
  */
@@ -60,10 +65,12 @@ export class SnapshotPlan {
   #snapshotBytes = 0;
   #bytesDue = CHECKPOINT_BYTES;
 
-  constructor(log: PlannedLog, kept: readonly LogIndex[]) {
+  /** @param snapshotBytes about the size of the kept snapshots */
+  constructor(log: PlannedLog, kept: readonly LogIndex[], snapshotBytes = 0) {
     this.#log = log;
     this.#saved = [...kept].sort((a, b) => a - b);
     this.#newest = this.#saved.at(-1) ?? log.logStart.index;
+    this.noteSize(snapshotBytes);
   }
 
   /**
@@ -73,10 +80,14 @@ export class SnapshotPlan {
   isDue(index: LogIndex, bytes: number, policy: CutPolicy = "records"): boolean {
     this.#bytesSince += bytes;
     if (!this.isNews(index)) return false;
-    const isWorthCut = policy === "records" || this.#bytesSince * SNAPSHOT_BYTES_PER_CUT_BYTE >= this.#snapshotBytes;
-    return (
-      (isWorthCut && this.#endsSegment(index)) || (this.#bytesSince >= this.#bytesDue && index <= this.#log.syncedIndex)
-    );
+    if (this.#bytesSince >= this.#bytesDue && index <= this.#log.syncedIndex) return true;
+    return this.#endsSegment(index) && this.#isWorthCut(policy);
+  }
+
+  #isWorthCut(policy: CutPolicy): boolean {
+    if (policy === "state") return this.#bytesSince * SNAPSHOT_BYTES_PER_CUT_BYTE >= this.#snapshotBytes;
+    const hasRecords = this.#log.segments().at(-1)?.endOffset !== 0;
+    return hasRecords || this.#bytesSince >= this.#snapshotBytes * BYTES_PER_COORDINATOR_SNAPSHOT_BYTE;
   }
 
   /** Whether a snapshot at `index` would be newer than all snapshots that were taken. */
@@ -94,8 +105,11 @@ export class SnapshotPlan {
     return this.#saved.some((at) => at >= index && at <= this.#log.syncedIndex);
   }
 
-  /** Notes that a snapshot at `index` was taken. The snapshot may not be saved yet. */
-  taken(index: LogIndex, bytes = 0): void {
+  /**
+   * Notes that a snapshot at `index` was taken. The snapshot may not be saved yet. Until it is encoded, it is taken to
+   * be as large as the last one.
+   */
+  taken(index: LogIndex, bytes = this.#snapshotBytes): void {
     this.#newest = index;
     this.#bytesSince = 0;
     this.noteSize(bytes);
@@ -151,9 +165,9 @@ export class SnapshotPlan {
   }
 
   /** Notes that an installed snapshot at `index` has replaced all others. */
-  replaced(index: LogIndex): void {
+  replaced(index: LogIndex, bytes = 0): void {
     this.#saved = [index];
-    this.taken(index);
+    this.taken(index, bytes);
   }
 
   /**

@@ -38,8 +38,9 @@ export class Snapshots {
   #unsyncedCut: LogIndex | undefined;
 
   constructor(options: SnapshotsOptions) {
+    const { log, kept, store, replicaSetId } = options;
     this.#options = options;
-    this.#plan = new SnapshotPlan(options.log, options.kept);
+    this.#plan = new SnapshotPlan(log, kept, store.largestSnapshotBytes(replicaSetId));
   }
 
   isDue(index: LogIndex, bytes: number): boolean {
@@ -158,7 +159,7 @@ export class Snapshots {
       await store.saveSnapshot(replicaSetId, { ...meta, nextOffset, state }, []);
       await log.reset(start, nextOffset);
       await store.put(mark, Buffer.alloc(0));
-      this.#plan.replaced(meta.index);
+      this.#plan.replaced(meta.index, state.length);
       this.#unsyncedCut = undefined;
     });
   }

@@ -68,6 +68,28 @@ test("a checkpoint is due after many bytes, within the synced part of the log", 
   assert.equal(plan.isDue(logIndex(5), 0), true);
 });
 
+/** Returns the ends of 20 segments of 8 MiB that get a snapshot, which is never encoded. */
+function snapshotsOf(snapshotBytes: number, { hasRecords }: { hasRecords: boolean }): number[] {
+  const ends = Array.from({ length: 20 }, (_, i) => i + 1);
+  const log = logOf({ ends, last: 21 });
+  const segments = log.segments().map((segment) => (hasRecords ? segment : { ...segment, endOffset: offset(0) }));
+  const plan = new SnapshotPlan({ ...log, segments: () => segments }, indexes(0), snapshotBytes);
+  return indexes(...ends).filter((end) => {
+    const isDue = plan.isDue(end, 8 * MIB);
+    if (isDue) plan.taken(end);
+    return isDue;
+  });
+}
+
+test("a coordinator takes fewer snapshots as its state grows, also right after a restart", () => {
+  assert.equal(snapshotsOf(MIB, { hasRecords: false }).length, 20);
+  assert.deepEqual(snapshotsOf(20 * MIB, { hasRecords: false }), [5, 10, 15, 20]);
+});
+
+test("a log with records can be cut at every segment, however large its state is", () => {
+  assert.equal(snapshotsOf(20 * MIB, { hasRecords: true }).length, 20);
+});
+
 test("with `records`, the log is cut only at the end of a segment that has a snapshot on disk", () => {
   const log = logOf({ ends: [10, 20, 30], last: 40 });
   assert.equal(cut(log, [0, 10, 20], "records", 30), 20);
