@@ -56,7 +56,7 @@ export function createControlPlane(
   context: BrokerContext,
   { view, metadata, replicas, ownLeaderships, hasRoomAt, isHeld }: ControlPlaneParts,
 ): ControlPlane {
-  const { self, config, disk, peerClient, logger, fatal } = context;
+  const { self, config, peerClient, logger, fatal } = context;
   const { clock, random } = context.ports;
   const topicDefaults = topicDefaultsOf(config);
   const reconciler = new Reconciler({
@@ -64,7 +64,7 @@ export function createControlPlane(
     incarnation: self.incarnation,
     machine: metadata,
     host: replicas,
-    stored: () => disk.folder.store.replicas(),
+    stored: () => replicas.stored(),
     isHeld,
     takeAwaited: () => replicas.takeAwaited(),
     logSettings: logSettingsOf(topicDefaults),

@@ -154,6 +154,11 @@ export class LocalReplicaManager implements ReplicaManager, WatchedReplicas {
     return this.#replicas.size;
   }
 
+  /** Returns all replicas on this broker's disk. */
+  async stored(): Promise<readonly ReplicaRecord[]> {
+    return [...(await this.#known.all())];
+  }
+
   /** Learns the parked replicas from the disk. The others, and those that `isIntact` refuses, must be opened. */
   async loadParked(isIntact: (record: ReplicaRecord) => boolean): Promise<void> {
     for (const record of await this.#known.all()) {
