@@ -37,7 +37,7 @@ export interface Cluster extends AsyncDisposable {
 }
 
 export async function startCluster(
-  { build, fsync }: Pick<Setup, "build" | "fsync">,
+  { build, fsync, isTraced = false }: Pick<Setup, "build" | "fsync" | "isTraced">,
   { tls, withHoldings = false, brokers = BROKERS, ...options }: ClusterOptions = {},
 ): Promise<Cluster> {
   const { connect, bytes } = (await import(build.client)) as Client;
@@ -49,7 +49,7 @@ export async function startCluster(
     brokers: BROKERS,
     program: build.program,
     node: build.node,
-    nodeArguments: [...probeArguments(probes), ...(withHoldings ? HOLDINGS_ARGUMENTS : [])],
+    nodeArguments: [...probeArguments(probes, { isTraced }), ...(withHoldings ? HOLDINGS_ARGUMENTS : [])],
   });
   // Left alone, the brokers would stop cleanly, and write into the folder while it is removed.
   const kill = (): void => {

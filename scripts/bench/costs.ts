@@ -6,6 +6,10 @@ import { cpuUsOf } from "./process-usage.js";
 import type { Program } from "./programs.js";
 import type { Figures, Meter } from "./scenario.js";
 import { type SystemCounts, startSystemCounts } from "./system-counts.js";
+import type { Trace } from "./trace-program.js";
+
+/** A trace leaves out the origins with fewer steps for each record. */
+const TRACED_STEPS_MIN = 0.1;
 
 export const PEAK_MEMORY = "peak memory of a broker, MB";
 export const CLIENT_CPU = "CPU of all clients, µs per record";
@@ -33,6 +37,14 @@ const systemSteps = ({ socketWrites, systemCalls, wakeUps }: SystemCounts): Figu
   "wake-ups": wakeUps,
 });
 
+function tracedSteps(brokers: readonly Trace[], count: number, noun: string): Figures {
+  const sums = new Map<string, number>();
+  for (const [label, steps] of brokers.flatMap(({ trace = {} }) => Object.entries(trace)))
+    sums.set(label, (sums.get(label) ?? 0) + steps / count);
+  const shown = [...sums].filter(([, steps]) => steps >= TRACED_STEPS_MIN).sort(([a], [b]) => (a < b ? -1 : 1));
+  return Object.fromEntries(shown.map(([label, steps]) => [`per ${noun}: ${label}`, steps]));
+}
+
 /** @param noun what `count` counts */
 export const costsOf = (brokers: readonly Usage[], count: number, noun: string): Figures => ({
   [cpuLabel(noun)]: (1e6 * sumOf(brokers, "cpuSeconds")) / count,
@@ -40,10 +52,12 @@ export const costsOf = (brokers: readonly Usage[], count: number, noun: string):
   ...stepsOf({ syncs: sumOf(brokers, "syncs"), "gRPC messages": sumOf(brokers, "messages") }, count, noun),
 });
 
-export const probeArguments = (probes: Probes): string[] => [
+export const probeArguments = (probes: Probes, { isTraced = false } = {}): string[] => [
   ...probes.nodeArguments,
-  "--import",
-  new URL("steps-program.js", import.meta.url).href,
+  ...["steps-program.js", ...(isTraced ? ["trace-program.js"] : [])].flatMap((program) => [
+    "--import",
+    new URL(program, import.meta.url).href,
+  ]),
 ];
 
 /** A meter for the processes that run with `probeArguments`. Its work is the phase that `--profile` records. */
@@ -52,7 +66,8 @@ export function probeMeter(probes: Probes, noun: string): Meter {
     const stopCounts = await startSystemCounts(probes.pids);
     await probes.startPhase();
     const { count, figures } = await announcePhase("measured", work);
-    const brokers = [...(await probes.figures()).values()];
+    const brokers: (ProbeFigures & Trace)[] = [...(await probes.figures()).values()];
+    await probes.rest();
     const steps = {
       "peer messages": sumOf(brokers, "peerMessages"),
       "log entries": sumOf(brokers, "entries"),
@@ -62,6 +77,7 @@ export function probeMeter(probes: Probes, noun: string): Meter {
       ...figures,
       ...costsOf(brokers, count, noun),
       ...stepsOf({ ...steps, ...systemSteps(await stopCounts()) }, count, noun),
+      ...tracedSteps(brokers, count, noun),
     };
   };
   return Object.assign(meter, { pids: () => probes.pids });

@@ -23,6 +23,7 @@ Measures scenarios with three real brokers on this machine. Each takes one to a 
   --objects N        Objects of tiered-objects
   --folder-store     Let tiered-produce and tiered-replace upload to a folder instead of MinIO
   --profile          Print where each process spends CPU time, allocates and copies, in the first selected part
+  --trace            Count the timers, turns and thread-pool hops of the brokers, by origin. Times then mean nothing
   --json             Print the figures of all rounds, or the profile, as one line of JSON for each scenario
   --smoke            Run one tiny turn, to see that a scenario works. Without a scenario, runs all
   --table            Measure and print the table of docs/operate/performance.md, in about an hour, or the rows of the given scenarios
@@ -57,6 +58,7 @@ export function readOptions(args: readonly string[]): Options {
     help: flag,
     list: flag,
     profile: flag,
+    trace: flag,
     json: flag,
     table: flag,
     smoke: flag,
@@ -121,6 +123,7 @@ export function readOptions(args: readonly string[]): Options {
       megabytes: numberOf("megabytes", 1),
       objects: numberOf("objects", 1),
       folderStore: values["folder-store"],
+      isTraced: values.trace,
     },
   };
 }

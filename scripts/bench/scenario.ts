@@ -34,6 +34,8 @@ export interface Setup {
   readonly objects: number | undefined;
   /** Whether the object store is a folder instead of MinIO. */
   readonly folderStore: boolean;
+  /** Whether brokers count their timers, turns of the event loop and other steps. */
+  readonly isTraced?: boolean;
 }
 
 export const PEERS = ["kafka", "bullmq", "rabbitmq", "mosquitto", "nats", "rocketmq", "baseline"] as const;

@@ -14,6 +14,8 @@ import { startClients as startMqttClients, startQuire as startMqttQuire } from "
 import { type RocketmqLoad, rocketmqScenario } from "./rocketmq.js";
 
 const RATE = 300;
+/** Traced brokers are slow, and each message must end before the next begins. */
+const TRACED_RATE = 60;
 const LANES = 6;
 const TOPIC = "day";
 const TURN_SECONDS = 15;
@@ -39,6 +41,8 @@ export interface DayTurn {
   readonly count: number;
   readonly deliveryMs: Readonly<Record<"p50" | "p99", number>>;
 }
+
+const rateOf = ({ isTraced }: Setup): number => (isTraced ? TRACED_RATE : RATE);
 
 const workOf = ({ count, deliveryMs }: DayTurn): Work => ({
   count,
@@ -85,7 +89,7 @@ function warmUpDay(setup: Setup, meter: Meter, warmUpSeconds: number, run: (ms: 
 
 async function inNode(setup: Setup, protocol: NodeProtocol, addresses: readonly string[], meter: Meter): Promise<Turn> {
   const clients = startWorker<DayCalls>(new URL("day-program.js", import.meta.url), "clients");
-  const plan = { addresses, rate: RATE, lanes: LANES, client: setup.build.client, topic: TOPIC };
+  const plan = { addresses, rate: rateOf(setup), lanes: LANES, client: setup.build.client, topic: TOPIC };
   await clients.call("start", protocol, plan);
   return await warmUpDay(setup, meter, WARM_UP_SECONDS, (durationMs) => clients.call("run", durationMs));
 }
@@ -93,10 +97,10 @@ async function inNode(setup: Setup, protocol: NodeProtocol, addresses: readonly 
 const inGo =
   (warmUpSeconds: number): KafkaLoad =>
   async (setup, brokers) =>
-    await warmUpDay(setup, brokers.meter, warmUpSeconds, await startPacedClients(setup, brokers, RATE));
+    await warmUpDay(setup, brokers.meter, warmUpSeconds, await startPacedClients(setup, brokers, rateOf(setup)));
 
 const inJava: RocketmqLoad = (setup, meter, ask) =>
-  warmUpDay(setup, meter, JAVA_WARM_UP_SECONDS, (durationMs) => ask(`${durationMs} ${RATE}`));
+  warmUpDay(setup, meter, JAVA_WARM_UP_SECONDS, (durationMs) => ask(`${durationMs} ${rateOf(setup)}`));
 
 const overMqtt =
   (start: typeof startNats): Load =>

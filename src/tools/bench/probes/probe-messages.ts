@@ -26,6 +26,8 @@ export type ProbeRequest =
   /** Resets the counts and times of `ProbeFigures` to 0. */
   | { readonly ask: "startPhase" }
   | { readonly ask: "figures" }
+  /** Stops the probe's own timer until the next phase, because it would wake a broker at rest. */
+  | { readonly ask: "rest" }
   | { readonly ask: "startProfile" }
   /** Ends the CPU profile, and writes it to `file` in Chrome's format. */
   | { readonly ask: "saveProfile"; readonly file: string };

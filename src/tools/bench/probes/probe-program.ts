@@ -19,7 +19,7 @@ import { unreachable } from "../../../base/assert.js";
 import { PROBE_CHANNELS, type ProbeFigures, type ProbeHello, type ProbeRequest } from "./probe-messages.js";
 
 /**
- * The period of the timer that measures the delay of the event loop. It is long enough not to disturb an idle broker.
+ * The period of the timer that measures the delay of the event loop. It is long enough not to disturb a busy broker.
  */
 const LOOP_RESOLUTION_MS = 20;
 const NS_PER_MS = 1e6;
@@ -96,6 +96,7 @@ let cpuAtStart: NodeJS.CpuUsage | undefined;
 function startPhase(): void {
   countsAtStart = { ...counts };
   cpuAtStart = process.cpuUsage();
+  loopDelay.enable();
   loopDelay.reset();
   channel(PROBE_CHANNELS.startPhase).publish({});
 }
@@ -142,6 +143,9 @@ function answer(request: ProbeRequest): object {
       return {};
     case "figures":
       return figures();
+    case "rest":
+      loopDelay.disable();
+      return {};
     case "startProfile":
       startProfile();
       return {};

@@ -58,6 +58,10 @@ export class Probes {
     return new Map(answers.map(([pid, line]) => [pid, JSON.parse(line) as ProbeFigures]));
   }
 
+  async rest(): Promise<void> {
+    await this.#askAll(() => ({ ask: "rest" }));
+  }
+
   async startProfiles(): Promise<void> {
     await this.#askAll(() => ({ ask: "startProfile" }));
   }
