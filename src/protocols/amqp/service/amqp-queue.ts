@@ -179,4 +179,6 @@ export interface Getter extends DeliverySource {
   get(): Promise<Got | undefined>;
   /** Present if each get costs a commit. Returns up to `countMax` messages, and none only if none is ready. */
   getSeveral?(countMax: number): Promise<readonly Got[]>;
+  /** @param isUnhurried no client has asked for the end, so results wait for a leader as long as a request does */
+  close(isUnhurried?: boolean): Promise<void>;
 }

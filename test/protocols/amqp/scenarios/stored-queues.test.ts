@@ -55,6 +55,26 @@ test("a get does not overtake the message that a repeated request has fetched in
     await getter.close();
   }));
 
+test("a getter that makes room for others lets its acknowledgement wait for slow disks, unlike a closed one", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q");
+    await queue.publish(numbers(2));
+    const [broker] = queue.followers;
+    const lost: boolean[] = [];
+    const getters = [true, false].map((isUnhurried) => ({
+      isUnhurried,
+      getter: queue.on(broker).getter({ lost: () => lost.push(isUnhurried) }, call),
+    }));
+    const got = await Promise.all(getters.map(({ getter }) => getter.get()));
+    for (const { disk } of scenario.brokers) disk.hang(15 * SECOND_MS);
+    const closed = getters.map(({ getter, isUnhurried }, at) => {
+      void getter.settle([got[at]?.delivery ?? assert.fail()], "ack");
+      return getter.close(isUnhurried);
+    });
+    await Promise.all(closed);
+    assert.deepEqual(lost, [false]);
+  }));
+
 test("priorities are strict, delayed messages join the end, and a quorum queue counts deliveries up to its limit", () =>
   Scenario.run(async (scenario) => {
     const queue = await ScenarioQueue.declare(scenario, "priorities", { "x-max-priority": 5 });

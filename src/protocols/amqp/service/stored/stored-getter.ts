@@ -70,9 +70,10 @@ export class StoredGetter implements Getter, WorkerUser {
     return this.#worker?.progressOf(deliveries) ?? [];
   }
 
-  close(): Promise<void> {
+  close(isUnhurried = false): Promise<void> {
     const worker = this.#worker;
-    this.#closed ??= worker === undefined ? Promise.resolve() : worker.requeueAll().then(() => worker.stop());
+    const waitMs = isUnhurried ? amqpLimits.leaderWaitMs : amqpLimits.leaveWaitMs;
+    this.#closed ??= worker === undefined ? Promise.resolve() : worker.requeueAll(waitMs).then(() => worker.stop());
     this.#wanted?.wake?.();
     return this.#closed;
   }

@@ -162,9 +162,9 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
   }
 
   /** Resolves when no message is on its way, and the queue has all results. */
-  quiet(): Promise<void> {
+  quiet(waitMs: number = amqpLimits.leaveWaitMs): Promise<void> {
     this.hurry();
-    return this.work.until("quiet", amqpLimits.leaveWaitMs);
+    return this.work.until("quiet", waitMs);
   }
 
   progressOf(deliveries: readonly Delivery[]): ReturnType<NonNullable<DeliverySource["progressOf"]>> {
@@ -178,7 +178,7 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
   }
 
   /** Requeues the unsettled deliveries, and resolves when the queue has all results. The user must have no room. */
-  async requeueAll(): Promise<void> {
+  async requeueAll(waitMs?: number): Promise<void> {
     // Results of this turn come first.
     await Promise.resolve();
     this.#flushAcks();
@@ -186,7 +186,7 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
       this.#held.all.map((lease) => this.#send(lease, this.#held.remove(lease, [...lease.offsets]), "retry")),
     );
     void this.#queue.track(requeued, true);
-    await this.quiet();
+    await this.quiet(waitMs);
   }
 
   /** The worker must hold nothing, because its remaining jobs would count as never delivered. */

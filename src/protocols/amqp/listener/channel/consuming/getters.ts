@@ -55,14 +55,14 @@ export class Getters {
       },
       freed: (count) => {
         getter.held -= count;
-        if (getter.held === 0 && this.#getters.size > KEPT_MAX) this.#close(getter);
+        if (getter.held === 0 && this.#getters.size > KEPT_MAX) this.#close(getter, { isUnhurried: true });
       },
     };
     this.#getters.set(queue, getter);
     return getter;
   }
 
-  #close({ queue, source }: QueueGetter): void {
-    if (this.#getters.delete(queue)) this.#deliveries.settlements.track(source.close());
+  #close({ queue, source }: QueueGetter, { isUnhurried = false } = {}): void {
+    if (this.#getters.delete(queue)) this.#deliveries.settlements.track(source.close(isUnhurried));
   }
 }
