@@ -3,6 +3,7 @@ import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } 
 import type { Clock, Logger } from "../../base/ports.js";
 import type { Scheduler } from "../../base/scheduler/scheduler.js";
 import { limitedSegmentAgeOf } from "../../base/topics/cleanup.js";
+import { isInternalTopic, staggeredShare } from "../../base/topics/coordinator-topic.js";
 import type {
   Configuration,
   LogSettings,
@@ -371,7 +372,9 @@ export class Reconciler {
     const { topics, queues } = this.#options.machine.state.sections;
     const topic = topics.partitionOf(id)?.topic;
     if (topic === undefined) return undefined;
-    const { segmentBytes, flush, flushIntervalMs } = topic.settings;
+    const { flush, flushIntervalMs } = topic.settings;
+    const share = isInternalTopic(topic.name) ? staggeredShare(id, this.#options.self) : 1;
+    const segmentBytes = Math.ceil(topic.settings.segmentBytes * share);
     // An AMQP stream keeps its newest segment whatever its age, as in RabbitMQ.
     const isLimited = this.#limitsSegmentAge && !queues.groupsOf(topic.name).some(ownsTopic);
     const segmentAgeMs = isLimited ? limitedSegmentAgeOf(topic.settings) : topic.settings.segmentAgeMs;
