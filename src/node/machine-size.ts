@@ -1,8 +1,7 @@
 /** Measures the cores and the memory that this process may use, and decides how many brokers they are good for. */
 import { readFileSync } from "node:fs";
-import { availableParallelism } from "node:os";
 import { posix } from "node:path";
-import { machineMemory } from "../base/heap/node-start.js";
+import { machineFacts } from "../base/heap/node-start.js";
 import { limits, MIB } from "../base/limits.js";
 
 /** A busy broker uses about one and a half cores, and the kernel needs some for its sockets and disks. */
@@ -19,9 +18,9 @@ export interface MachineSize {
 type ReadText = (path: string) => string;
 
 export function measureMachine(): MachineSize {
-  const { machineBytes, limitBytes } = machineMemory();
+  const { machineBytes, limitBytes, cores } = machineFacts();
   return {
-    cores: Math.min(availableParallelism(), coreLimit(readOrEmpty)),
+    cores: Math.min(cores, coreLimit(readOrEmpty)),
     memoryBytes: limitBytes > 0 ? Math.min(machineBytes, limitBytes) : machineBytes,
   };
 }

@@ -21,12 +21,18 @@ const ROOM_MIB_MIN = 64;
 const ROOM_MIB_MAX = 256;
 const GROWTH_PERCENT_MIN = 30;
 const GROWTH_PERCENT_MAX = 200;
+/**
+ * Node starts this many threads for V8, whatever the cores. While they mark a large heap, more threads than cores
+ * starve the event loop, and with it the heartbeats.
+ */
+export const V8_THREADS_MAX = 4;
 
 export interface MemoryFacts {
   readonly machineBytes: number;
   /** The limit of the control group, in a container or a systemd unit. Without a limit, it is 0 or huge. */
   readonly limitBytes: number;
-  /** The number of brokers that share this memory. */
+  readonly cores: number;
+  /** The number of brokers that share this memory and these cores. */
   readonly brokers: number;
   /** The setting `memoryBytes`, which replaces the equal share. 0: not set. */
   readonly settingBytes?: number;
@@ -40,10 +46,12 @@ export interface HeapPlan {
   readonly semiSpaceMibMax: number;
   readonly oldSpaceInitialMib: number;
   readonly oldSpaceMibMax: number;
+  /** The threads that collect and compile beside the event loop. */
+  readonly v8Threads: number;
 }
 
 export function heapPlan(facts: MemoryFacts): HeapPlan {
-  const { machineBytes, limitBytes, brokers, settingBytes = 0, cacheBytes = 0 } = facts;
+  const { machineBytes, limitBytes, cores, brokers, settingBytes = 0, cacheBytes = 0 } = facts;
   const availableBytes = limitBytes > 0 ? Math.min(machineBytes, limitBytes) : machineBytes;
   const ownBytes = settingBytes > 0 ? Math.min(settingBytes, availableBytes) : availableBytes / brokers;
   const memoryMib = Math.max(MEMORY_MIB_MIN, Math.floor(ownBytes / MIB));
@@ -52,7 +60,8 @@ export function heapPlan(facts: MemoryFacts): HeapPlan {
   const restMib = memoryMib * (1 - OUTSIDE_HEAP_SHARE) - 3 * semiSpaceMibMax - cacheBytes / MIB;
   // Caches may never fill, while a heap at its limit ends the process. The heap therefore keeps half of the memory.
   const oldSpaceMibMax = Math.floor(Math.max(memoryMib / 2, restMib));
-  return { memoryMib, semiSpaceMibMax, oldSpaceInitialMib: OLD_SPACE_INITIAL_MIB, oldSpaceMibMax };
+  const v8Threads = Math.max(1, Math.min(V8_THREADS_MAX, Math.floor(cores / brokers) - 1));
+  return { memoryMib, semiSpaceMibMax, oldSpaceInitialMib: OLD_SPACE_INITIAL_MIB, oldSpaceMibMax, v8Threads };
 }
 
 /**

@@ -1,6 +1,6 @@
 /** The flags and variables of a broker that Node reads only when it starts. Those that the user has set win. */
-import { totalmem } from "node:os";
-import type { HeapPlan, MemoryFacts } from "./heap-plan.js";
+import { availableParallelism, totalmem } from "node:os";
+import { type HeapPlan, type MemoryFacts, V8_THREADS_MAX } from "./heap-plan.js";
 
 /** Lets many partitions write and sync at the same time. libuv's default is 4. */
 const THREAD_POOL_SIZE = "16";
@@ -17,7 +17,8 @@ export interface NodeStart {
 }
 
 /** Node reads the limit from the control group of this process, in version 1 or 2. */
-export const machineMemory = (): Pick<MemoryFacts, "machineBytes" | "limitBytes"> => ({
+export const machineFacts = (): Pick<MemoryFacts, "machineBytes" | "limitBytes" | "cores"> => ({
+  cores: availableParallelism(),
   machineBytes: totalmem(),
   limitBytes: process.constrainedMemory() ?? 0,
 });
@@ -26,7 +27,9 @@ export const machineMemory = (): Pick<MemoryFacts, "machineBytes" | "limitBytes"
 export const heapFlagsOf = ({ flags, environment }: NodeStart): string[] =>
   [...(environment["NODE_OPTIONS"] ?? "").replaceAll('"', "").split(" "), ...flags]
     .map((flag) => flag.replaceAll("_", "-").replace(/^--?/, "--"))
-    .filter((flag) => /^--[a-z-]*(-space-size|-heap-size|heap-growing|growth-factor|pretenuring)/.test(flag));
+    .filter((flag) =>
+      /^--[a-z-]*(-space-size|-heap-size|heap-growing|growth-factor|pretenuring|v8-pool-size)/.test(flag),
+    );
 
 /** Adds what a plan needs and `given` leaves open. A second call adds nothing. */
 export function plannedStart(plan: HeapPlan, given: NodeStart): NodeStart {
@@ -40,6 +43,7 @@ export function plannedStart(plan: HeapPlan, given: NodeStart): NodeStart {
       ...unless(/old-space|-heap-size/, `--initial-old-space-size=${plan.oldSpaceInitialMib}`),
       ...unless(/max-old-space|max-heap/, `--max-old-space-size=${plan.oldSpaceMibMax}`),
       ...unless(/pretenuring/, NO_PRETENURING),
+      ...(plan.v8Threads < V8_THREADS_MAX ? unless(/v8-pool-size/, `--v8-pool-size=${plan.v8Threads}`) : []),
       ...given.flags,
     ],
     environment: {

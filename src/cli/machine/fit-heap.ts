@@ -10,13 +10,7 @@
 import { statSync } from "node:fs";
 import v8 from "node:v8";
 import { growthPercent, type HeapPlan, heapPlan } from "../../base/heap/heap-plan.js";
-import {
-  heapFlagsOf,
-  machineMemory,
-  NO_PRETENURING,
-  type NodeStart,
-  plannedStart,
-} from "../../base/heap/node-start.js";
+import { heapFlagsOf, machineFacts, NO_PRETENURING, type NodeStart, plannedStart } from "../../base/heap/node-start.js";
 import { YoungGrowth } from "../../base/heap/young-growth.js";
 import { MIB } from "../../base/limits.js";
 import type { Logger } from "../../base/ports.js";
@@ -35,7 +29,7 @@ const ownStart = (): NodeStart => ({ flags: process.execArgv, environment: proce
 
 const planOf = ({ processes, memoryBytes, cache, produce, tiering }: Config): HeapPlan =>
   heapPlan({
-    ...machineMemory(),
+    ...machineFacts(),
     brokers: processes,
     settingBytes: memoryBytes,
     cacheBytes: cache.bytesMax + produce.inflightBytesMax + (tiering.store === "" ? 0 : tiering.cacheBytes),

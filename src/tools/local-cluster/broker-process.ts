@@ -6,7 +6,7 @@ import { createInterface } from "node:readline";
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { heapPlan } from "../../base/heap/heap-plan.js";
-import { machineMemory, plannedStart } from "../../base/heap/node-start.js";
+import { machineFacts, plannedStart } from "../../base/heap/node-start.js";
 import { packageFile } from "../../base/package-file.js";
 import { systemClock } from "../../base/system-ports.js";
 import { lenient } from "../../base/text/parse-units.js";
@@ -94,7 +94,7 @@ export class BrokerProcess {
     this.#lastLines = [];
     const { launcher = [], node = process.execPath, nodeArguments = [], program: main = MAIN, flags } = this.#options;
     const plan = heapPlan({
-      ...machineMemory(),
+      ...machineFacts(),
       brokers: this.#options.brokersOnMachine ?? 1,
       settingBytes: memoryBytesOf(flags),
     });

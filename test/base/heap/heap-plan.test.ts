@@ -5,7 +5,7 @@ import { MIB } from "../../../src/base/limits.js";
 
 const GIB = 1024 * MIB;
 const planWith = (facts: Partial<MemoryFacts>) =>
-  heapPlan({ machineBytes: 8 * GIB, limitBytes: 0, brokers: 1, cacheBytes: 24 * MIB, ...facts });
+  heapPlan({ machineBytes: 8 * GIB, limitBytes: 0, cores: 2, brokers: 1, cacheBytes: 24 * MIB, ...facts });
 
 test("the heap has the sizes that the manual lists", () => {
   const sizes = [256 * MIB, GIB, 8 * GIB].map((limitBytes) => planWith({ limitBytes }));
@@ -16,6 +16,14 @@ test("the heap has the sizes that the manual lists", () => {
       [48, 696],
       [96, 6_024],
     ],
+  );
+});
+
+test("V8 gets a thread for each of a broker's cores but the event loop's, from one to four", () => {
+  const machines = [{ cores: 1 }, { cores: 4 }, { cores: 64 }, { cores: 16, brokers: 8 }];
+  assert.deepEqual(
+    machines.map((facts) => planWith(facts).v8Threads),
+    [1, 3, 4, 1],
   );
 });
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { plannedStart } from "../../../src/base/heap/node-start.js";
 
-const PLAN = { memoryMib: 1_024, semiSpaceMibMax: 16, oldSpaceInitialMib: 96, oldSpaceMibMax: 696 };
+const PLAN = { memoryMib: 1_024, semiSpaceMibMax: 16, oldSpaceInitialMib: 96, oldSpaceMibMax: 696, v8Threads: 4 };
 const SEMI = "--max-semi-space-size=16";
 const INITIAL = "--initial-old-space-size=96";
 const OLD = "--max-old-space-size=696";
@@ -15,6 +15,12 @@ test("a start gets the sizes of the plan and a thread pool, and a restarted brok
     environment: { A: "1", UV_THREADPOOL_SIZE: "16" },
   });
   assert.deepEqual(plannedStart({ ...PLAN, oldSpaceMibMax: 500 }, start), start);
+});
+
+test("a plan with fewer threads than Node's own adds a flag, unless the user has given it", () => {
+  const flagsWith = (flags: string[]) => plannedStart({ ...PLAN, v8Threads: 1 }, { flags, environment: {} }).flags;
+  assert.deepEqual(flagsWith([]), [SEMI, INITIAL, OLD, PRETENURING, "--v8-pool-size=1"]);
+  assert.deepEqual(flagsWith(["--v8-pool-size=8"]), [SEMI, INITIAL, OLD, PRETENURING, "--v8-pool-size=8"]);
 });
 
 test("the user's flags win in every spelling, on the command line and in NODE_OPTIONS", () => {
