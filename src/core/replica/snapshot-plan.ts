@@ -1,3 +1,4 @@
+import { sumOf } from "../../base/algorithms/sum-of.js";
 import type { LogIndex } from "../../base/ids.js";
 import { MIB } from "../../base/limits.js";
 import type { Log } from "../storage/log.js";
@@ -71,6 +72,10 @@ export class SnapshotPlan {
     this.#saved = [...kept].sort((a, b) => a - b);
     this.#newest = this.#saved.at(-1) ?? log.logStart.index;
     this.noteSize(snapshotBytes);
+    // The snapshot of a clean stop leads to no cut, so the segments before it still count towards the next one.
+    const lastEnd = this.#saved.findLast((at) => this.#endsSegment(at)) ?? 0;
+    const uncut = log.segments().filter(({ last }) => last.index > lastEnd && last.index <= this.#newest);
+    this.#bytesSince = sumOf(uncut, ({ bytes }) => bytes);
   }
 
   /**

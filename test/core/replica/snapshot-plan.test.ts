@@ -86,6 +86,21 @@ test("a coordinator takes fewer snapshots as its state grows, also right after a
   assert.deepEqual(snapshotsOf(20 * MIB, { hasRecords: false }), [5, 10, 15, 20]);
 });
 
+for (const [policy, snapshotMib] of [
+  ["records", 20],
+  ["state", 160],
+] as const) {
+  test(`with \`${policy}\`, a large state gets a snapshot for a cut although it restarts in every segment`, () => {
+    const isDueAt = (segments: number): boolean => {
+      const log = logOf({ ends: Array.from({ length: segments }, (_, i) => 10 * (i + 1)), last: 10 * segments + 1 });
+      const whole = log.segments().map((segment) => ({ ...segment, endOffset: offset(0), bytes: 8 * MIB }));
+      const plan = new SnapshotPlan({ ...log, segments: () => whole }, indexes(10 * segments - 5), snapshotMib * MIB);
+      return plan.isDue(logIndex(10 * segments), 4 * MIB, policy);
+    };
+    assert.deepEqual([5, 6].map(isDueAt), [false, true]);
+  });
+}
+
 test("a log with records can be cut at every segment, however large its state is", () => {
   assert.equal(snapshotsOf(20 * MIB, { hasRecords: true }).length, 20);
 });

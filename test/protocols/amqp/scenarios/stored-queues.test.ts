@@ -66,7 +66,7 @@ test("a getter that makes room for others lets its acknowledgement wait for slow
       getter: queue.on(broker).getter({ lost: () => lost.push(isUnhurried) }, call),
     }));
     const got = await Promise.all(getters.map(({ getter }) => getter.get()));
-    for (const { disk } of scenario.brokers) disk.hang(15 * SECOND_MS);
+    for (const { disk } of scenario.brokers) disk.hang(28 * SECOND_MS);
     const closed = getters.map(({ getter, isUnhurried }, at) => {
       void getter.settle([got[at]?.delivery ?? assert.fail()], "ack");
       return getter.close(isUnhurried);
