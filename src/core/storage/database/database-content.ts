@@ -49,6 +49,7 @@ const keyOf = (prefix: string, name: Name): string =>
 type Checksums = Map<Name, number> | readonly Name[];
 
 const ARRAY_KEYS_MAX = 4;
+const NONE: readonly Name[] = [];
 
 /** A summary of a database's content: a checksum of each key and its value, and the sum of all checksums. */
 export class DatabaseContent {
@@ -64,7 +65,7 @@ export class DatabaseContent {
 
   checksumOf(key: string): number | undefined {
     const prefix = prefixOf(key);
-    return mapOf(this.#checksums.get(prefix)).get(nameOf(prefix, key));
+    return checksumIn(this.#checksums.get(prefix) ?? NONE, nameOf(prefix, key));
   }
 
   /** Returns the size of a value, or 0 if it is small. */
@@ -91,8 +92,18 @@ export class DatabaseContent {
     else this.#largeBytes.delete(key);
     const prefix = prefixOf(key);
     const name = nameOf(prefix, key);
-    const below = mapOf(this.#checksums.get(prefix));
-    this.#sum += (checksum ?? 0) - (below.get(name) ?? 0);
+    const stored = this.#checksums.get(prefix) ?? NONE;
+    const former = checksumIn(stored, name);
+    this.#sum += (checksum ?? 0) - (former ?? 0);
+    // A start adds every key, and needs no map for most of them.
+    if (
+      former === undefined &&
+      checksum !== undefined &&
+      !(stored instanceof Map) &&
+      stored.length < 2 * ARRAY_KEYS_MAX
+    )
+      return void this.#checksums.set(prefix, stored.concat(name, checksum));
+    const below = mapOf(stored);
     if (checksum === undefined) below.delete(name);
     else below.set(name, checksum);
     if (below.size === 0) this.#checksums.delete(prefix);
@@ -100,7 +111,13 @@ export class DatabaseContent {
   }
 }
 
-function mapOf(below: Checksums = []): Map<Name, number> {
+function checksumIn(below: Checksums, name: Name): number | undefined {
+  if (below instanceof Map) return below.get(name);
+  for (let at = 0; at < below.length; at += 2) if (below[at] === name) return below[at + 1] as number;
+  return undefined;
+}
+
+function mapOf(below: Checksums = NONE): Map<Name, number> {
   if (below instanceof Map) return below;
   const map = new Map<Name, number>();
   for (let at = 0; at < below.length; at += 2) map.set(below[at] as Name, below[at + 1] as number);
