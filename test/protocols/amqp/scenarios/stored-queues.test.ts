@@ -75,6 +75,31 @@ test("a getter that makes room for others lets its acknowledgement wait for slow
     assert.deepEqual(lost, [false]);
   }));
 
+test("an idle getter keeps its worker until its acknowledgement is answered", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q");
+    await queue.publish([0]);
+    const lost: string[] = [];
+    const getter = queue.on(queue.followers[0]).getter({ lost: ({ message }) => lost.push(message) }, call);
+    const { delivery } = (await getter.get()) ?? assert.fail();
+    for (const { disk } of scenario.brokers) disk.hang(40 * SECOND_MS);
+    await getter.settle([delivery], "ack");
+    await getter.close();
+    assert.deepEqual([lost, await queue.getAll()], [[], []]);
+  }));
+
+test("a cancelled consumer keeps its worker until its acknowledgement is answered", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q");
+    await queue.publish([0]);
+    const consumer = await queue.consume(queue.followers[0]);
+    await scenario.until(() => consumer.seen.length === 1);
+    await consumer.subscription.cancel();
+    for (const { disk } of scenario.brokers) disk.hang(40 * SECOND_MS);
+    await consumer.settle("ack");
+    assert.deepEqual([consumer.ends, await queue.getAll()], [[], []]);
+  }));
+
 test("priorities are strict, delayed messages join the end, and a quorum queue counts deliveries up to its limit", () =>
   Scenario.run(async (scenario) => {
     const queue = await ScenarioQueue.declare(scenario, "priorities", { "x-max-priority": 5 });

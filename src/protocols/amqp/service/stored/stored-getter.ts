@@ -91,7 +91,7 @@ export class StoredGetter implements Getter, WorkerUser {
   }
 
   holdsNothing(why: "renewal" | "result"): void {
-    if (why === "result" || this.#closed !== undefined) return;
+    if (why === "result") return;
     if (!this.#wasUsed && this.#wanted === undefined) {
       void this.#worker?.stop();
       this.#worker = undefined;

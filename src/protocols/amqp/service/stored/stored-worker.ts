@@ -71,6 +71,8 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
   /** The time since the last periodic renewal, and whether the worker has had a result since. */
   #unrenewedMs = 0;
   #hasSettled = false;
+  /** The results that are sent, and have no answer yet. */
+  #unanswered = 0;
 
   /** @throws QuireError QUEUE_NOT_FOUND, NOT_READY */
   constructor(queue: QueueLeaders, user: WorkerUser, call: SessionCall) {
@@ -116,8 +118,9 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
     return this.#acksTimer !== undefined;
   }
 
+  /** Results count until they are answered. A stop gives them little time, and then costs the client's connection. */
   get holdsNothing(): boolean {
-    return this.#held.isEmpty;
+    return this.#held.isEmpty && this.#unanswered === 0;
   }
 
   deliver(lease: LeaseDelivery): void {
@@ -204,7 +207,7 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
       this.#hasSettled = false;
       this.work.renew();
     }
-    if (this.#held.isEmpty) this.#user.holdsNothing("renewal");
+    if (this.holdsNothing) this.#user.holdsNothing("renewal");
   }
 
   #halt(): void {
@@ -257,7 +260,7 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
     );
     unsent.resolve(
       Promise.all(answers).then(() => {
-        if (this.#held.isEmpty) this.#user.holdsNothing("result");
+        if (this.holdsNothing) this.#user.holdsNothing("result");
       }),
     );
   }
@@ -267,6 +270,7 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
     this.#hasSettled = true;
     // A message that is back in the queue needs no requeue.
     const mustCount = outcome === "done" || outcome === "deadLetter";
+    this.#unanswered += 1;
     try {
       const { lost } = await this.work.settle({
         ...jobsOf(lease, offsets),
@@ -282,6 +286,8 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
       const isDeleted =
         isGone(thrown.cause instanceof QuireError ? thrown.cause : thrown) || this.#queue.current() === undefined;
       if (mustCount && !isDeleted && !areTransacted(lease, offsets)) this.#user.lost(thrown);
+    } finally {
+      this.#unanswered -= 1;
     }
   }
 
