@@ -55,6 +55,15 @@ export class LeaderTable {
   }
 
   /**
+   * Removes a leader that only a follower has named, because that follower has lost it. Its resignation may never come:
+   * it can have overtaken the message from which the follower learned of the leader. Returns whether there was one.
+   */
+  withdrawHint(id: ReplicaSetId): boolean {
+    const row = this.#rows.get(id);
+    return row?.isServing === false && this.resign(id, row.nodeId, row.term);
+  }
+
+  /**
    * Removes the broker `nodeId` as the leader of a replica set. Does nothing if another leader or a later term is
    * known. Returns whether the known leader has changed.
    */

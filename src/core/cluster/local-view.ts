@@ -353,6 +353,7 @@ export class LocalView implements ClusterView, GroupsView {
     if (leads && serving) changed = this.#leaders.claim(replicaSetId, this.self, term, nowMs);
     if (!leads && leader !== null && leader.nodeId !== this.self)
       changed = this.#leaders.hint(replicaSetId, leader.nodeId, leader.term, nowMs) || changed;
+    if (leader === null) changed = this.#leaders.withdrawHint(replicaSetId) || changed;
     // A change in the metadata's replica can make the view ready. Watchers must be called then, even if no leader has
     // changed.
     if (changed || replicaSetId === METADATA_REPLICA_SET) this.#leadersChanged([replicaSetId]);

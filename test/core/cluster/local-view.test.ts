@@ -99,6 +99,14 @@ test("a leader that only a follower has named serves once it says so, which chan
   assert.equal(view.isServed(id(1)), false);
 });
 
+test("a leader that only a follower has named is forgotten with that follower's leader", () => {
+  const { view } = setUp();
+  view.onLeaderships(node(3), [leads(1, 2), leads(2, 2)], false);
+  view.onLeaderships(node(3), [{ ...leads(1, 2), leads: false }], false);
+  for (const leader of [3, null]) for (const set of [1, 2]) view.onOwnReplica(own(set, 2, "follower", leader));
+  assert.deepEqual([view.leader(id(1)), view.leader(id(2))], [undefined, { nodeId: 3, term: 2 }]);
+});
+
 test("an elected leader that is not confirmed by its quorum is not in the view", () => {
   const { view } = setUp();
   view.onOwnReplica({ ...own(1, 3, "leader", 1), serving: false });
