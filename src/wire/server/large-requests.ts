@@ -8,7 +8,6 @@ import { PREFIX_BYTES } from "../channel-options.js";
 import { toStatusObject } from "../status.js";
 import type { ArrivingCall } from "../transport.js";
 import { type ContentPath, isMostlyContent, type LargeRequestRule } from "./large-request-shapes.js";
-import { type ReadingCall, takeWholeMessage } from "./take-whole-message.js";
 
 export const largeRequestLimits = {
   /**
@@ -28,14 +27,17 @@ export const largeRequestLimits = {
  * The private parts of a call of grpc-js that this module uses. `test/wire/server/large-messages.test.ts` fails if a
  * release of grpc-js no longer has them.
  */
-interface CallInternals extends ReadingCall {
+interface CallInternals {
   readonly stream: ServerHttp2Stream;
   readonly metadata: Metadata;
-  readonly decoder: ReadingCall["decoder"] & {
+  readonly decoder: {
     maxReadMessageLength: number;
     readonly readMessageSize: number;
     readonly readMessageRemaining: number;
   };
+  /** The messages that have arrived and were not passed on. */
+  readonly readQueue: readonly unknown[];
+  readonly isReadPending: boolean;
   /** Limits the result of a decompression. */
   maxReceiveMessageSize: number;
   handleDataFrame(data: Buffer): void;
@@ -103,11 +105,8 @@ export class LargeRequests {
     const content = this.#contentPaths.get(path);
     // A few KiB of gzip could otherwise become a large request without any budget.
     internals.maxReceiveMessageSize = this.#options.usualBytes;
-    if (content === undefined) {
-      const { handleDataFrame, decoder } = internals;
-      decoder.maxReadMessageLength = this.#options.usualBytes;
-      internals.handleDataFrame = (data) => takeWholeMessage(internals, data) || handleDataFrame.call(internals, data);
-    } else {
+    if (content === undefined) internals.decoder.maxReadMessageLength = this.#options.usualBytes;
+    else {
       this.#watchData(internals, path);
       this.#checkShapes(internals, content);
     }
@@ -125,10 +124,6 @@ export class LargeRequests {
     const { handleDataFrame, decoder, readQueue, stream } = internals;
     this.#calls.set(internals.metadata, call);
     internals.handleDataFrame = (data) => {
-      if (takeWholeMessage(internals, data)) {
-        call.arrived += 1;
-        return;
-      }
       const before = readQueue.length;
       handleDataFrame.call(internals, data);
       call.arrived += readQueue.length - before;
