@@ -1,3 +1,5 @@
+import { spread } from "../algorithms/spread.js";
+
 /**
  * The internal topic whose partitions coordinate transactions. It has no records. Its name is not valid for other
  * topics, so no client can write, read or delete it.
@@ -37,13 +39,10 @@ export const COORDINATOR_REPLICAS = 3;
 export const isInternalTopic = (name: string): boolean =>
   name === COORDINATOR_TOPIC || name === KAFKA_GROUPS_TOPIC || name === MQTT_TOPIC;
 
-/** Its multiples divide the range from 0 to 1 more evenly than those of any other number. */
-const GOLDEN_FRACTION = (Math.sqrt(5) - 1) / 2;
-
 /**
  * Returns the share of an internal topic's segment size that one replica uses, between a half and all of it.
  * Coordinators fill at the same pace, and take a snapshot at the end of a segment. With equal sizes, all of them would
  * do so in the same second, on all brokers.
  */
 export const staggeredShare = (replicaSetId: number, nodeId: number): number =>
-  1 - (((replicaSetId + nodeId * MQTT_PARTITIONS) * GOLDEN_FRACTION) % 1) / 2;
+  1 - spread(replicaSetId + nodeId * MQTT_PARTITIONS) / 2;

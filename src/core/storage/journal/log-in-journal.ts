@@ -1,3 +1,4 @@
+import { spread } from "../../../base/algorithms/spread.js";
 import { indexPlus, type LogIndex, logIndex } from "../../../base/ids.js";
 import { KIB } from "../../../base/limits.js";
 import type { Frame } from "../../../base/records/frame.js";
@@ -8,8 +9,11 @@ import { SEGMENT_HEADER_BYTES } from "../segments/segment.js";
 import type { SmallFolder } from "../small/small-folder.js";
 import type { Journal, JournaledLog, JournalOutcome } from "./journal.js";
 
-/** A log with this many bytes of unwritten entries writes them to its segments as soon as possible. */
-const UNWRITTEN_BYTES_MAX = 256 * KIB;
+/**
+ * Returns the size at which a log writes its unwritten entries to its segments. Its appends wait for that write, so the
+ * size differs between replicas. Otherwise they would all write at once, and every quorum would wait.
+ */
+const unwrittenBytesMax = ({ replicaId }: ReplicaRecord): number => (256 + 128 * spread(replicaId)) * KIB;
 
 interface LogInJournalOptions {
   readonly journal: Journal;
@@ -90,7 +94,7 @@ export class LogInJournal implements JournaledLog {
 
   /** Whether the unwritten entries have to be written to the segments now. */
   get isDue(): boolean {
-    return this.#isAsked || this.#bytes >= UNWRITTEN_BYTES_MAX;
+    return this.#isAsked || this.#bytes >= unwrittenBytesMax(this.record);
   }
 
   /**

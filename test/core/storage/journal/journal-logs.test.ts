@@ -75,17 +75,23 @@ test("a large append goes to the segments at once, together with all unwritten e
   assert.equal(journal?.syncs, 2, "the next small append goes to the journal");
 });
 
-test("unwritten entries go to the segments when they have 256 KiB, together with new ones", async () => {
-  const { disk, one } = await begin({ log: { settings: { segmentBytes: 10_000 * KIB } } });
-  for (let index = 1; index <= 9; index++) {
-    one.log.append(frames(index, index, { bodyBytes: 30 * KIB }));
+test("unwritten entries go to the segments with new ones, at a size that differs between replicas", async () => {
+  for (const [replica, count] of [
+    [1, 12],
+    [2, 10],
+    [3, 13],
+  ] as const) {
+    const { one } = await begin({ logs: [replica], log: { settings: { segmentBytes: 10_000 * KIB } } });
+    for (let index = 1; index <= count; index++) {
+      one.log.append(frames(index, index, { bodyBytes: 30 * KIB }));
+      await one.settled();
+      assert.equal(one.log.syncs, 0, `after ${index}`);
+      // The last exceeds the limit, which takes effect with the next append.
+    }
+    one.log.append(frames(count + 1, count + 1));
     await one.settled();
-    assert.equal(one.log.syncs, 0, `after ${index}`);
-    // The ninth exceeds the limit, which takes effect with the next append.
+    assert.deepEqual([one.log.syncs, one.log.syncedIndex], [1, count + 1]);
   }
-  one.log.append(frames(10, 10));
-  await one.settled();
-  assert.deepEqual([one.log.syncs, (await inSegments(disk)).lastIndex], [1, 10]);
 });
 
 for (const [name, end] of Object.entries(ends)) {
