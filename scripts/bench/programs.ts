@@ -6,10 +6,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
+import { fastClientFlags } from "../../src/base/heap/buffer-flags.js";
 import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.js";
-
-/** The clients of `quire bench` get the same room (docs/operate/performance.md). */
-export const CLIENT_NODE_ARGUMENTS = ["--initial-old-space-size=96"];
 
 export type Program = ChildProcessByStdio<Writable, Readable, null>;
 type Functions<Calls> = { readonly [Name in keyof Calls]: (...parameters: never) => unknown };
@@ -77,7 +75,7 @@ export function lineAsker<Answer>(program: Program, name: string): (command: str
 export function startWorker<Calls extends Functions<Calls>>(
   module: URL,
   name: string,
-  nodeArguments = CLIENT_NODE_ARGUMENTS,
+  nodeArguments = fastClientFlags,
 ): WorkerProcess<Calls> {
   const worker = new WorkerProcess<Calls>({
     name,

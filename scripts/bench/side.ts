@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { fastClientFlags } from "../../src/base/heap/buffer-flags.js";
 import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.js";
-import { CLIENT_NODE_ARGUMENTS } from "./programs.js";
 import type { Figures, Peer, Setup } from "./scenario.js";
 
 /** What one side of a comparison runs. */
@@ -39,7 +39,7 @@ export class Side implements AsyncDisposable {
     this.#process = new WorkerProcess({
       name: plan.name,
       program: PROGRAM,
-      nodeArguments: CLIENT_NODE_ARGUMENTS,
+      nodeArguments: fastClientFlags,
       environment: { ...environment, TMPDIR: this.#folder },
     });
   }

@@ -1,7 +1,8 @@
 import { join } from "node:path";
+import { fastClientFlags } from "../../../src/base/heap/buffer-flags.js";
 import { Probes } from "../../../src/tools/bench/probes/probes.js";
 import { probeArguments, probeMeter } from "../costs.js";
-import { CLIENT_NODE_ARGUMENTS, createFolder, startWorker } from "../programs.js";
+import { createFolder, startWorker } from "../programs.js";
 import { type Load, warmUp } from "../scenario.js";
 import type { BaselineCalls } from "./baseline-program.js";
 
@@ -16,7 +17,7 @@ const WARM_UP_SECONDS = 5;
 export const baseline: Load = async (setup) => {
   const [folder, probes] = [createFolder("baseline"), await Probes.listen()];
   const servers = [1, 2, 3].map((number) =>
-    startWorker<BaselineCalls>(PROGRAM, `server ${number}`, [...CLIENT_NODE_ARGUMENTS, ...probeArguments(probes)]),
+    startWorker<BaselineCalls>(PROGRAM, `server ${number}`, [...fastClientFlags, ...probeArguments(probes)]),
   );
   const ports = await Promise.all(
     servers.map((server, at) => server.call("serve", join(folder, String(at)), setup.fsync)),

@@ -28,7 +28,9 @@ export const heapFlagsOf = ({ flags, environment }: NodeStart): string[] =>
   [...(environment["NODE_OPTIONS"] ?? "").replaceAll('"', "").split(" "), ...flags]
     .map((flag) => flag.replaceAll("_", "-").replace(/^--?/, "--"))
     .filter((flag) =>
-      /^--[a-z-]*(-space-size|-heap-size|heap-growing|growth-factor|pretenuring|v8-pool-size)/.test(flag),
+      /^--[a-z-]*(-space-size|-space-capacity|-heap-size|heap-growing|growth-factor|pretenuring|v8-pool-size)/.test(
+        flag,
+      ),
     );
 
 /** Adds what a plan needs and `given` leaves open. A second call adds nothing. */

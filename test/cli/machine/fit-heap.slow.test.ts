@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { fastClientFlags } from "../../../src/base/heap/buffer-flags.js";
 import { QUIRE } from "../../support/run-quire.js";
 
 const canRestart = "execve" in process && process.platform !== "win32";
@@ -62,4 +63,17 @@ test("V8 enlarges the space for new objects only when the broker has seen freque
   const output = execFileSync(process.execPath, ["--max-semi-space-size=32", program], { encoding: "utf8" });
   const [atStart, afterRare, afterFrequent] = JSON.parse(output);
   assert.ok(afterRare === atStart && afterFrequent > afterRare, output);
+});
+
+const hasNoBufferFlag = Number.parseInt(process.versions.v8, 10) > 13 && "this version of V8 has no such flag";
+
+test("a broker frees dead buffers before they make V8 collect the whole heap", { skip: hasNoBufferFlag }, () => {
+  const program = fileURLToPath(new URL("dead-buffers-program.js", import.meta.url));
+  const flags = ["--no-concurrent-array-buffer-sweeping"];
+  const mostMib = Number(execFileSync(process.execPath, [...flags, program], { encoding: "utf8" }));
+  assert.ok(mostMib < 48, `${mostMib} MiB`);
+});
+
+test("this version of Node knows the flags for fast clients", () => {
+  assert.equal(execFileSync(process.execPath, [...fastClientFlags, "--print", "1 + 1"], { encoding: "utf8" }), "2\n");
 });

@@ -1,14 +1,10 @@
 import { assert } from "../../../base/assert.js";
+import { fastClientFlags } from "../../../base/heap/buffer-flags.js";
 import { packageFile } from "../../../base/package-file.js";
 import type { Job, LoadCalls, WorkerReport } from "./worker-messages.js";
 import { WorkerProcess } from "./worker-process.js";
 
 const PROGRAM = packageFile("dist/package/worker-program.js");
-/**
- * An argument that gives V8 more initial memory for old objects, so that it collects the whole heap less often
- * (`docs/operate/performance.md`).
- */
-const MEMORY_ARGUMENTS = ["--initial-old-space-size=96"];
 
 /** Starts a process that produces or consumes, and receives its reports. */
 export class LoadWorker {
@@ -31,7 +27,7 @@ export class LoadWorker {
     this.#process = new WorkerProcess({
       name,
       program: PROGRAM,
-      nodeArguments: [...MEMORY_ARGUMENTS, ...nodeArguments],
+      nodeArguments: [...fastClientFlags, ...nodeArguments],
       onNotice: (report) => this.#reported(report),
     });
     this.#ready = this.#process.call("open", job);

@@ -14,6 +14,7 @@ const OTHER_FLAGS = Object.values({
   yargs: "--help --version",
   node: "--import --inspect --max-semi-space-size --max-old-space-size --initial-old-space-size",
   v8: "--interrupt-budget --max-inlined-bytecode-size-cumulative --heap-growing-percent --no-allocation-site-pretenuring",
+  v8Buffers: "--scavenger-max-new-space-capacity-mb --external-memory-accounted-in-global-limit",
   v8Threads: "--v8-pool-size",
   turbofan: "--invocation-count-for-turbofan",
   youngGeneration: "--semi-space-growth-factor",
