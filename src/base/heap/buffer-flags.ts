@@ -8,7 +8,7 @@
 
 const V8_VERSION = Number.parseInt(process.versions.v8, 10);
 
-/** Restores the 32 MiB in Node 24, which has V8 13. V8 accepts it while it runs. Other versions lack or need no flag. */
+/** Restores the 32 MiB in Node 24, which has V8 13, also while it runs. Other versions lack the flag or need none. */
 export const brokerBufferFlags: readonly string[] =
   V8_VERSION === 13 ? ["--scavenger-max-new-space-capacity-mb=8"] : [];
 
