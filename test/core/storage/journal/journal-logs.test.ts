@@ -40,8 +40,8 @@ async function quiet({ files }: JournalDisk): Promise<void> {
 }
 
 /** Opens the log from its segments alone. */
-const inSegments = async (disk: JournalDisk): Promise<TestLog["log"]> =>
-  (await openTestLog({ files: disk.files.restart(), folder: logFolderOf(1) })).log;
+const inSegments = async (disk: JournalDisk, replica = 1): Promise<TestLog["log"]> =>
+  (await openTestLog({ files: disk.files.restart(), folder: logFolderOf(replica) })).log;
 
 const ends = {
   kill: (disk: JournalDisk) => disk.kill(),
@@ -81,7 +81,7 @@ test("unwritten entries go to the segments with new ones, at a size that differs
     [2, 10],
     [3, 13],
   ] as const) {
-    const { one } = await begin({ logs: [replica], log: { settings: { segmentBytes: 10_000 * KIB } } });
+    const { disk, one } = await begin({ logs: [replica], log: { settings: { segmentBytes: 10_000 * KIB } } });
     for (let index = 1; index <= count; index++) {
       one.log.append(frames(index, index, { bodyBytes: 30 * KIB }));
       await one.settled();
@@ -90,7 +90,7 @@ test("unwritten entries go to the segments with new ones, at a size that differs
     }
     one.log.append(frames(count + 1, count + 1));
     await one.settled();
-    assert.deepEqual([one.log.syncs, one.log.syncedIndex], [1, count + 1]);
+    assert.deepEqual([one.log.syncs, (await inSegments(disk, replica)).lastIndex], [1, count + 1]);
   }
 });
 
