@@ -1,5 +1,8 @@
 import type { NodeId, ReplicaSetId, Term } from "../../base/ids.js";
+import type { Replica } from "../replica/replica-ports.js";
 import type { Leadership, PartitionLeader } from "./view.js";
+
+export type OwnRole = Pick<Replica, "replicaSetId" | "role" | "serving" | "term" | "leader" | "failure">;
 
 interface Row {
   readonly term: Term;
@@ -58,7 +61,7 @@ export class LeaderTable {
    * Removes a leader that only a follower has named, because that follower has lost it. Its resignation may never come:
    * it can have overtaken the message from which the follower learned of the leader. Returns whether there was one.
    */
-  withdrawHint(id: ReplicaSetId): boolean {
+  #withdrawHint(id: ReplicaSetId): boolean {
     const row = this.#rows.get(id);
     return row?.isServing === false && this.resign(id, row.nodeId, row.term);
   }
@@ -73,6 +76,18 @@ export class LeaderTable {
     this.forget(id);
     this.#resigned.set(id, row.term);
     return true;
+  }
+
+  /** Applies the state of a replica of this broker, `self`. Returns whether the row of its set has changed. */
+  ownChanged(self: NodeId, { replicaSetId, role, serving, term, leader, failure }: OwnRole, nowMs: number): boolean {
+    const leads = role === "leader" && failure === undefined;
+    let changed = false;
+    if (!leads) changed = this.resign(replicaSetId, self, term);
+    if (leads && serving) changed = this.claim(replicaSetId, self, term, nowMs);
+    if (!leads && leader !== null && leader.nodeId !== self)
+      changed = this.hint(replicaSetId, leader.nodeId, leader.term, nowMs) || changed;
+    if (leader === null) changed = this.#withdrawHint(replicaSetId) || changed;
+    return changed;
   }
 
   /**

@@ -10,7 +10,7 @@ import type { Replica } from "../replica/replica-ports.js";
 import { DiskHealths } from "./disk-healths.js";
 import type { GroupInfo, GroupsView } from "./group-info.js";
 import { isAvoided } from "./is-avoided.js";
-import { LeaderTable } from "./leader-table.js";
+import { LeaderTable, type OwnRole } from "./leader-table.js";
 import { LinkTable } from "./link-table.js";
 import { LocalAccess } from "./local-access.js";
 import type { StoredBroker } from "./metadata/brokers.js";
@@ -338,22 +338,9 @@ export class LocalView implements ClusterView, GroupsView {
    * Updates the known leader of a replica set after the role, term, leader, `serving` or `failure` of this broker's
    * replica has changed.
    */
-  onOwnReplica({
-    replicaSetId,
-    role,
-    serving,
-    term,
-    leader,
-    failure,
-  }: Pick<Replica, "replicaSetId" | "role" | "serving" | "term" | "leader" | "failure">): void {
-    const nowMs = this.#clock.monotonicMs();
-    const leads = role === "leader" && failure === undefined;
-    let changed = false;
-    if (!leads) changed = this.#leaders.resign(replicaSetId, this.self, term);
-    if (leads && serving) changed = this.#leaders.claim(replicaSetId, this.self, term, nowMs);
-    if (!leads && leader !== null && leader.nodeId !== this.self)
-      changed = this.#leaders.hint(replicaSetId, leader.nodeId, leader.term, nowMs) || changed;
-    if (leader === null) changed = this.#leaders.withdrawHint(replicaSetId) || changed;
+  onOwnReplica(replica: OwnRole): void {
+    const { replicaSetId } = replica;
+    const changed = this.#leaders.ownChanged(this.self, replica, this.#clock.monotonicMs());
     // A change in the metadata's replica can make the view ready. Watchers must be called then, even if no leader has
     // changed.
     if (changed || replicaSetId === METADATA_REPLICA_SET) this.#leadersChanged([replicaSetId]);
