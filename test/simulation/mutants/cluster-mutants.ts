@@ -80,9 +80,9 @@ export const clusterMutants: readonly Mutant[] = [
   leftTo(
     "test/core/cluster/local-view.test.ts",
     mutant("a leader counts as serving when a follower names it", [
-      "core/cluster/local-view.js",
-      "this.#leaders.hint(",
-      "this.#leaders.claim(",
+      "core/cluster/leader-table.js",
+      "this.hint(replicaSetId, ",
+      "this.claim(replicaSetId, ",
     ]),
   ),
   leftTo(
