@@ -12,16 +12,20 @@ const INTERRUPT_BUDGET = 16_000;
  */
 const INLINED_BYTES_MAX = 200;
 /**
- * The number of calls after which V8 optimizes a function in Node 22, which is built without Maglev, the compiler that
- * optimizes early in Node 24. With V8's default of 3,000, a broker with little load needs a third more processor time
- * in its first minute, and about 12 MB less memory.
+ * The number of calls after which V8 optimizes a function fully, from Node 22 on. With V8's default of 3,000, a broker
+ * with little load needs about 10 MB less memory, and more CPU time in its first minutes: a third on Node 22, and a
+ * sixth on Node 24.
  */
 const INVOCATIONS = 600;
 
-/** The flags by the major version of V8, which is 11 in Node 20, and 12 in Node 22. V8 reports unknown flags. */
+const EARLY_TURBOFAN = [`--invocation-count-for-turbofan=${INVOCATIONS}`];
+
+/** The flags by the major version of V8, which is 11 to 14 in Node 20 to 26. V8 reports unknown flags. */
 const FLAGS: Readonly<Record<number, readonly string[]>> = {
   11: [`--interrupt-budget=${INTERRUPT_BUDGET}`, `--max-inlined-bytecode-size-cumulative=${INLINED_BYTES_MAX}`],
-  12: [`--invocation-count-for-turbofan=${INVOCATIONS}`],
+  12: EARLY_TURBOFAN,
+  13: EARLY_TURBOFAN,
+  14: EARLY_TURBOFAN,
 };
 
 /** The flags for this version of V8. */
