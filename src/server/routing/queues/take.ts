@@ -44,13 +44,14 @@ export async function take(
   request: TakeRequest,
   context: CallContext,
 ): Promise<LeaseDelivery[]> {
-  const { clock, random } = routing;
+  const { clock } = routing;
   const { receipts } = request;
   const waitMsMin = isLimited(group.settings) || hasTenantLimits(group.settings) ? LIMITED_WAIT_MS_MIN : 0;
   const endMs = clock.monotonicMs() + Math.min(Math.max(waitMsMin, request.waitMs), context.remainingMs() * 0.9);
   const look = { group: group.id, waitMs: 0, attempt: receipts?.attempt } as const;
   // With receipts, the caller has checked the permissions. The broker's own questions are cheaper: see `isFrequent`.
   const asking = receipts === undefined ? context : ownCall(context.remainingMs, context.signal);
+  let announcer: NodeId | undefined;
   for (;;) {
     // One job wakes all polls of its group.
     await context.lane?.pace();
@@ -62,14 +63,10 @@ export async function take(
       await untilUnparked(routing, group.topic, ids);
     }
     const brokers = leadersOf(routing, [group.topic]);
-    const peeked = await Promise.all(
-      brokers.map(async (nodeId) => ({ nodeId, priority: highestOf(await peek(routing, nodeId, look, asking)) })),
-    );
-    const weight = random.below(FAIR_TURNS) === 0 ? 0 : 1_000;
-    const ranked = peeked
-      .filter(({ priority }) => priority >= 0)
-      .map(({ nodeId, priority }) => ({ nodeId, rank: priority * weight + random.below(1_000) }));
-    for (const { nodeId } of ranked.sort((a, b) => b.rank - a.rank)) {
+    // The others had no jobs at the last look, and have announced none since.
+    const ranked = announcer === undefined ? await rankBrokers(routing, brokers, look, asking) : [announcer];
+    announcer = undefined;
+    for (const nodeId of ranked) {
       if (context.signal.aborted) return [];
       const leases = await takeAt(routing, nodeId, { group: group.id, ...request }, context).catch(() => []);
       if (leases.length > 0) return leases;
@@ -82,8 +79,31 @@ export async function take(
     if (waitMs <= 0 || context.signal.aborted) return [];
     // A leader whose filter lags keeps announcing its jobs, so waiting for jobs would not pause.
     if (receipts !== undefined && ranked.length > 0) await awaitView(routing, LAG_MS, context.signal, () => true);
-    else await waitForJobs(routing, brokers, group, waitMs, asking);
+    else {
+      const first = await waitForJobs(routing, brokers, group, waitMs, asking);
+      // A broker that keeps announcing jobs without handing them out must not hide those of the others.
+      if (ranked.length === 0) announcer = first;
+    }
   }
+}
+
+/** Returns the brokers that have jobs, those with the most urgent ones first. */
+async function rankBrokers(
+  routing: Routing,
+  brokers: readonly NodeId[],
+  look: PeekRequest,
+  context: CallContext,
+): Promise<NodeId[]> {
+  const { random } = routing;
+  const peeked = await Promise.all(
+    brokers.map(async (nodeId) => ({ nodeId, priority: highestOf(await peek(routing, nodeId, look, context)) })),
+  );
+  const weight = random.below(FAIR_TURNS) === 0 ? 0 : 1_000;
+  return peeked
+    .filter(({ priority }) => priority >= 0)
+    .map(({ nodeId, priority }) => ({ nodeId, rank: priority * weight + random.below(1_000) }))
+    .sort((a, b) => b.rank - a.rank)
+    .map(({ nodeId }) => nodeId);
 }
 
 async function takeAt(
@@ -101,27 +121,32 @@ async function takeAt(
   return leases.map((lease) => ({ ...lease, records: Buffer.from(lease.records, "base64") }));
 }
 
+/** Returns the first broker that announces jobs, or undefined if the wait ends for another reason. */
 async function waitForJobs(
   routing: Routing,
   brokers: readonly NodeId[],
   group: QueueGroupInfo,
   waitMs: number,
   context: CallContext,
-): Promise<void> {
+): Promise<NodeId | undefined> {
+  let announcer: NodeId | undefined;
   const over = new AbortController();
   const { signal } = over;
   const end = (): void => over.abort();
   const unwatch = onAbort(context.signal, end);
   for (const nodeId of brokers) {
-    void peek(routing, nodeId, { group: group.id, waitMs }, { ...context, signal })
-      .then((priorities) => (priorities === 0 ? awaitView(routing, RETRY_MS, signal, () => false) : undefined))
-      .then(end);
+    void peek(routing, nodeId, { group: group.id, waitMs }, { ...context, signal }).then(async (priorities) => {
+      if (priorities === 0) await awaitView(routing, RETRY_MS, signal, () => false);
+      else announcer ??= nodeId;
+      end();
+    });
   }
   await awaitView(routing, waitMs, signal, () =>
     leadersOf(routing, [group.topic]).some((nodeId) => !brokers.includes(nodeId)),
   );
   unwatch();
   end();
+  return announcer;
 }
 
 /** A broker that does not answer has no jobs. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { Calls } from "../../../../src/client/connection/calls.js";
+import { LocalQueue } from "../../../../src/core/broker/queues/local-queue.js";
 import { startTestCluster } from "../../../../src/testing/start-test-cluster.js";
 import { queueService } from "../../../../src/wire/services.js";
 
@@ -25,6 +26,19 @@ test("a Take without a wait lets the partition request a share of the limits", a
     const { jobs } = await calls.call(queueService.Take, { topic: "jobs", group: "group" }, {});
     assert.equal(jobs.length, 1);
   }
+});
+
+test("a waiting Take gets a new job without asking the leaders again", async (t) => {
+  const { topic, calls } = await clusterWithCalls(t);
+  const peeks = t.mock.method(LocalQueue.prototype, "whenAvailable").mock;
+  const taken = calls.call(queueService.Take, { topic: "jobs", group: "group", maxWaitMs: 4_000 }, {});
+  // The first question is a look, and the second one waits.
+  while (peeks.callCount() < 2) await topic.describe();
+
+  await topic.send(1);
+
+  assert.equal((await taken).jobs.length, 1);
+  assert.equal(peeks.callCount(), 2);
 });
 
 test("a result for a job that another worker has got names the lease as a cause", async (t) => {
