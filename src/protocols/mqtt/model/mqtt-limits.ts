@@ -71,6 +71,8 @@ export const mqttLimits = {
   batchBytes: 128 * KIB,
   /** The decoded batches that a broker keeps. */
   cacheBytes: 24 * MIB,
+  /** Connected subscribers need a batch only briefly, so a small load does not fill the cache. */
+  cacheMs: 5_000,
   /**
    * The messages that wait in the memory of a broker for all its connections. Beyond it, each connection may have only
    * `queuedWhenShort`.

@@ -53,6 +53,27 @@ test("a stalled reader holds up no other, reads by itself later, and joins the f
   assert.deepEqual([relay.bytes - before, relay.openReads], [4 * LARGE_BYTES, 1]);
 });
 
+test("a feed keeps only the batches that one of its readers still needs", async (context) => {
+  const { routing, call, replica, relay } = startBrokers(context);
+  const fast = collect(follow(routing, ORDERS, EARLIEST, call));
+  const slow = follow(routing, ORDERS, EARLIEST, call);
+  addLarge(replica, 1);
+  await slow.next(1);
+  await slow.next(1);
+  const heldBatches = (): number => Math.floor(routing.feeds.memory.bytes / LARGE_BYTES);
+
+  addLarge(replica, 7);
+  await until(() => fast.offsets.length === 8);
+  assert.equal(heldBatches(), 8);
+
+  const late = collect(slow);
+  await until(() => late.offsets.length === 7);
+  addLarge(replica, 1);
+  await until(() => late.offsets.length === 8 && fast.offsets.length === 9);
+  assert.ok(heldBatches() <= 1, `${heldBatches()} batches are held`);
+  assert.equal(relay.bytes, 9 * LARGE_BYTES);
+});
+
 test("two feeds that have reached the end of a partition become one", async (context) => {
   const { routing, call, replica, relay, pass } = startBrokers(context);
   replica.add(["a"]);

@@ -166,6 +166,12 @@ test("a reader waits for a leader for ever, unless its broker has lost the contr
 test("partitions take turns", async (context) => {
   const { routing, call, replicas } = startBrokers(context, 2);
   for (const replica of replicas) for (let batch = 0; batch < 4; batch++) replica.add(["x"]);
+  // Stalled readers keep all batches in the windows.
+  for (const partition of [0, 1]) {
+    const stalled = follow(routing, { ...ORDERS, partition }, EARLIEST, call);
+    await stalled.next(1);
+    await stalled.next(MIB);
+  }
   const early = collect(await followTopic(routing, { topic: "orders", from: EARLIEST }, call));
   await until(() => early.offsets.length === 8);
   const reader = await followTopic(routing, { topic: "orders", from: EARLIEST }, call);

@@ -25,13 +25,15 @@ export interface DecodedBatch {
   readonly baseOffset: number;
   readonly recordCount: number;
   readonly bytes: number;
+  readonly decodedMs: number;
   /** By position. Undefined for a record that is no message. */
   readonly messages: readonly (StoredMessage | undefined)[];
   /** The messages whose names the mappings admit, once a feed has checked them. */
   admitted?: readonly StoredMessage[];
 }
 
-/** The approximate memory of a decoded message without its bytes, and that of a user property. */
+/** The approximate memory of a decoded batch, of each message without its bytes, and of a user property. */
+const BATCH_BYTES = 500;
 const MESSAGE_BYTES = 400;
 const PROPERTY_BYTES = 100;
 /** Decoding pauses after this much memory, because a compressed batch can take longer than an election timeout. */
@@ -131,7 +133,7 @@ export class MessageCache {
     const recordBytesMax = servedBytesMaxOf(view.partitionOf(source)?.topic.settings);
     const messages: (StoredMessage | undefined)[] = [];
     const expiries = mqttBroker.config.strictMessages ? decodeExpiries(batch.expiries) : undefined;
-    let bytes = recordCount * MESSAGE_BYTES;
+    let bytes = BATCH_BYTES + recordCount * MESSAGE_BYTES;
     let pausedAt = 0;
     try {
       // A slice would keep the whole read in memory.
@@ -163,13 +165,17 @@ export class MessageCache {
       // Nobody has checked a compressed batch yet. Its damage must not stop the messages behind it.
       if (expected(thrown).reason !== "CORRUPT_BATCH") throw thrown;
     }
-    return this.#keep({ source, baseOffset, recordCount, bytes, messages });
+    return this.#keep({ source, baseOffset, recordCount, bytes, decodedMs: clock.monotonicMs(), messages });
   }
 
-  /** The newest batch stays even if it exceeds the size of the cache. */
+  /** Evicts by size and by age. The newest batch stays even if it exceeds the size of the cache. */
   #keep(batch: DecodedBatch): DecodedBatch {
-    while (this.#batches.size > 0 && this.#bytes + batch.bytes > mqttLimits.cacheBytes)
-      this.#forget(this.#batches.shift() as DecodedBatch);
+    for (let oldest = this.#batches.at(0); oldest !== undefined; oldest = this.#batches.at(0)) {
+      const hasRoom = this.#bytes + batch.bytes <= mqttLimits.cacheBytes;
+      if (hasRoom && batch.decodedMs - oldest.decodedMs <= mqttLimits.cacheMs) break;
+      this.#batches.shift();
+      this.#forget(oldest);
+    }
     const byOffset = this.#byOffset.get(batch.source) ?? new InFlightMap();
     this.#byOffset.set(batch.source, byOffset);
     for (let at = 0; at < batch.recordCount; at++) byOffset.set(batch.baseOffset + at, batch);

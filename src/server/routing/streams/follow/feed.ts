@@ -23,8 +23,8 @@ export interface FeedOptions {
  */
 export class Feed {
   readonly window: BatchWindow;
-  /** The number of readers. `Feeds` keeps it up to date. */
-  readers = 0;
+  /** The position at which each reader has polled last. `Feeds` removes those that leave. */
+  readonly readers = new Map<object, Offset>();
   /** Why the feed cannot read beyond its window. */
   failure: QuireError | undefined;
   readableOffset: Offset | undefined;
@@ -46,6 +46,8 @@ export class Feed {
   #countedBytes = 0;
   #countedUnreadBytes = 0;
   #isReading = true;
+  /** The polls since the last search for the last reader, which takes as long as one poll of each reader. */
+  #polls = 0;
 
   constructor({ parts, memory, at, start, readableOffset, siblings }: FeedOptions) {
     this.window = new BatchWindow(start);
@@ -59,6 +61,20 @@ export class Feed {
       failed: (error: QuireError) => this.#fail(error),
     };
     this.#read = new LeaderRead(parts, at, { kind: "offset", offset: start }, events);
+  }
+
+  /**
+   * Notes the position of a reader, and drops the batches that all readers have passed. Batches that waited for their
+   * age would become old objects, which V8 frees only with the whole heap.
+   */
+  polled(reader: object, position: Offset): void {
+    this.readers.set(reader, position);
+    // The readers of another feed may catch up with this window.
+    if (++this.#polls < this.readers.size || this.#siblings.size > 1) return;
+    this.#polls = 0;
+    let last = position;
+    for (const other of this.readers.values()) if (other < last) last = other;
+    this.dropBefore(last);
   }
 
   /** Returns the batches from a position before the end of the window. */

@@ -54,8 +54,8 @@ export class Feeds {
   /** Moves a reader to the best feed for its position, which is a new one if no window contains the position. */
   join(place: FeedPlace, position: Offset, readableOffset: Offset | undefined): Feed {
     const feed = this.find(place, position) ?? this.#open(place, position, readableOffset);
+    feed.polled(place, position);
     if (feed === place.feed) return feed;
-    feed.readers += 1;
     this.leave(place);
     place.feed = feed;
     return feed;
@@ -64,7 +64,8 @@ export class Feeds {
   leave(place: FeedPlace): void {
     const { feed, key } = place;
     place.feed = undefined;
-    if (feed === undefined || --feed.readers > 0) return;
+    feed?.readers.delete(place);
+    if (feed === undefined || feed.readers.size > 0) return;
     feed.close();
     if (this.#byPartition.get(key)?.size === 0) this.#byPartition.delete(key);
     if (this.#byPartition.size === 0) this.memory.clear();

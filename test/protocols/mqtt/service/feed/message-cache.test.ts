@@ -1,20 +1,39 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { replicaSetId } from "../../../../../src/base/ids.js";
+import { mqttLimits } from "../../../../../src/protocols/mqtt/model/mqtt-limits.js";
 import { MessageCache } from "../../../../../src/protocols/mqtt/service/feed/message-cache.js";
 import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.js";
 import { encodeRecords } from "../../../../../src/server/routing/encode-batch.js";
 import type { FetchedBatch } from "../../../../../src/server/routing/fetched-batch.js";
 
-test("a small cached message keeps no more memory alive than the cache has counted", async () => {
-  const cache = new MessageCache({
-    view: { partitionOf: () => undefined },
-    mqttBroker: { config: {} },
-  } as unknown as MqttRouting);
+const source = replicaSetId(1);
+
+function newCache() {
+  const clock = { nowMs: 0, monotonicMs: () => clock.nowMs };
+  const routing = { clock, view: { partitionOf: () => undefined }, mqttBroker: { config: {} } };
+  const cache = new MessageCache(routing as unknown as MqttRouting);
   const batch = encodeRecords([{ key: Buffer.from("room/1"), value: Buffer.from("21.5"), headers: [] }], 1);
-  const fetched = { ...batch, baseOffset: 0, compression: 0 } as unknown as FetchedBatch;
-  const { messages, bytes } = await cache.decode(replicaSetId(1), fetched);
+  const decodeAt = (baseOffset: number) =>
+    cache.decode(source, { ...batch, baseOffset, compression: 0 } as unknown as FetchedBatch);
+  return { clock, cache, decodeAt };
+}
+
+test("a small cached message keeps no more memory alive than the cache has counted", async () => {
+  const { messages, bytes } = await newCache().decodeAt(0);
   const payload = messages[0]?.payload ?? assert.fail();
   assert.equal(payload.toString(), "21.5");
   assert.ok(payload.buffer.byteLength <= bytes, `${payload.buffer.byteLength} of ${bytes} bytes`);
+});
+
+test("a new batch evicts the old ones although the cache has room", async () => {
+  const { clock, cache, decodeAt } = newCache();
+
+  for (const [offset, nowMs] of [0, 1, mqttLimits.cacheMs + 1].entries()) {
+    clock.nowMs = nowMs;
+    await decodeAt(offset);
+  }
+
+  const isCached = [0, 1, 2].map((offset) => cache.find({ source, offset }) !== undefined);
+  assert.deepEqual(isCached, [false, true, true]);
 });
