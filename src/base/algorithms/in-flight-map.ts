@@ -20,24 +20,29 @@ export class InFlightMap<Key extends number | string, Value extends object> {
     return this.#cells.get(key)?.value;
   }
 
+  has(key: Key): boolean {
+    return this.#cells.has(key);
+  }
+
   set(key: Key, value: Value): void {
     const cell = this.#cells.get(key);
     if (cell === undefined) this.#cells.set(key, { value });
     else cell.value = value;
   }
 
-  delete(key: Key): void {
+  /** Returns whether the key had a value. */
+  delete(key: Key): boolean {
     const cell = this.#cells.get(key);
-    if (cell === undefined) return;
+    if (cell === undefined) return false;
     cell.value = undefined;
-    this.#cells.delete(key);
+    return this.#cells.delete(key);
   }
 
   clear(): void {
     for (const key of this.#cells.keys()) this.delete(key);
   }
 
-  *values(): Iterable<Value> {
+  *values(): IterableIterator<Value> {
     for (const { value } of this.#cells.values()) yield value as Value;
   }
 

@@ -108,6 +108,7 @@ export class ServerGuard {
           if (!this.#finishes.has(path) && this.#refusesUnknown(stream, headers)) return;
           this.#arriving = (stream.session && this.#sessions.get(stream.session)) ?? PLAINTEXT;
           for (const listener of listeners) listener.call(server, stream, headers, flags);
+          stream.on("close", dropListeners);
         },
       );
   }
@@ -161,6 +162,14 @@ export class ServerGuard {
 }
 
 const ignore = (): void => {};
+
+/**
+ * Lets the objects of an ended call die young. Only a collection of the whole heap frees a stream, and its listeners
+ * refer to the whole call.
+ */
+function dropListeners(this: ServerHttp2Stream): void {
+  this.removeAllListeners().on("error", ignore);
+}
 
 interface IdleOptions {
   readonly clock: Clock;

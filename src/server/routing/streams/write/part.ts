@@ -27,6 +27,8 @@ export interface PartTerms {
 
 /** The records of one write in the queue of their partition. */
 export interface Part extends EncodedPart, Omit<PartTerms, "timeoutMs" | "sharesRounds" | "routedBy"> {
+  /** Unique in its queue. */
+  readonly serial: number;
   readonly done: (outcome: Outcome) => void;
   slot: Slot | undefined;
   /** Whether the part belongs to the queue's batch. */

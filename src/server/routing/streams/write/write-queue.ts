@@ -1,3 +1,4 @@
+import { InFlightMap } from "../../../../base/algorithms/in-flight-map.js";
 import { InvariantError, unreachable } from "../../../../base/assert.js";
 import { QuireError, toQuireError } from "../../../../base/errors.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
@@ -65,8 +66,9 @@ export class WriteQueue {
   readonly #at: TopicPartition;
   /** Unlike the name, it tells a deleted topic from its successor. */
   readonly #replicaSetId: ReplicaSetId;
-  /** The parts without an outcome, oldest first. */
-  readonly #parts = new Set<Part>();
+  /** The parts without an outcome by their serial numbers, oldest first. */
+  readonly #parts = new InFlightMap<number, Part>();
+  #lastSerial = 0;
   #bytes = 0;
   /** Limits the next batch while the queue looks for the part that the leader refuses. */
   #partsMax = Number.POSITIVE_INFINITY;
@@ -118,6 +120,7 @@ export class WriteQueue {
     const { lane, link, timeoutMs, onOverflow, routedBy, placeAgain, endsIfStranded } = terms;
     const expire = (): void => this.#endWait(part, notWritten(this.#at, this.#lastError, timeoutMs));
     const part: Part = {
+      serial: ++this.#lastSerial,
       batch,
       jobs,
       bytes,
@@ -135,7 +138,7 @@ export class WriteQueue {
     this.#sharesRounds = terms.sharesRounds === true && (this.#sharesRounds || this.#parts.size === 0);
     const before = this.routedBy;
     this.#routedBy = routedBy === undefined ? before : Math.min(routedBy, before ?? routedBy);
-    this.#parts.add(part);
+    this.#parts.set(part.serial, part);
     this.#count(part, 1);
     this.wasUsed = true;
     if (this.#attempt === undefined) this.#services.schedule(this);
@@ -179,7 +182,7 @@ export class WriteQueue {
   }
 
   #takePlace(): boolean {
-    for (const { lane } of this.#batch?.parts ?? this.#parts) {
+    for (const { lane } of this.#batch?.parts ?? this.#parts.values()) {
       if (this.#place.isSaturated) break;
       this.#place.ask(lane);
     }
@@ -219,9 +222,10 @@ export class WriteQueue {
   /** Gives an outcome to the parts whose clients can try another broker. */
   endStrandedWaits(): void {
     const { view } = this.#services;
-    for (const part of [...this.#parts]) if (part.endsIfStranded === true) this.#endWait(part, stranded(view.self));
+    for (const part of [...this.#parts.values()])
+      if (part.endsIfStranded === true) this.#endWait(part, stranded(view.self));
     // A later attempt would store the batch after the records that its clients send through other brokers.
-    if (this.#batch?.parts.every((part) => !this.#parts.has(part)) === true) this.#giveUp();
+    if (this.#batch?.parts.every((part) => !this.#parts.has(part.serial)) === true) this.#giveUp();
   }
 
   #endWait(part: Part, refusal: QuireError): void {
@@ -230,12 +234,12 @@ export class WriteQueue {
 
   /** Places the parts with keys again. All parts keep their order in each partition. */
   #crossFence(): void {
-    const parts = [...this.#parts];
+    const parts = [...this.#parts.values()];
     this.#parts.clear();
     this.#routedBy = undefined;
     this.#backoff.reset();
     for (const part of parts) {
-      if (part.placeAgain === undefined) this.#parts.add(part);
+      if (part.placeAgain === undefined) this.#parts.set(part.serial, part);
       else {
         part.slot?.delete(part);
         this.#count(part, -1);
@@ -251,7 +255,7 @@ export class WriteQueue {
     this.#giveUp();
     this.#pause?.cancel();
     this.#pause = undefined;
-    for (const part of this.#parts) this.#settle(part, why);
+    for (const part of this.#parts.values()) this.#settle(part, why);
   }
 
   /** Returns undefined if no part is left, or the producer has no id yet. */
@@ -290,7 +294,7 @@ export class WriteQueue {
     );
     const parts: Part[] = [];
     let bytes = 0;
-    for (const part of this.#parts) {
+    for (const part of this.#parts.values()) {
       if (parts.length >= this.#partsMax || (parts.length > 0 && bytes + part.bytes > bytesMax)) break;
       if (part.link?.isRefused() === true) this.#settle(part, earlierWriteFailed(this.#at.topic));
       else {
@@ -376,7 +380,7 @@ export class WriteQueue {
     for (const part of parts) {
       const flags = overflow.subarray(first, first + part.batch.recordCount);
       first += flags.length;
-      if (!flags.includes(1) || !this.#parts.has(part)) continue;
+      if (!flags.includes(1) || !this.#parts.has(part.serial)) continue;
       if (part.onOverflow === undefined || !flags.includes(0)) this.#settle(part, error);
       else part.onOverflow(dropRecords(part, flags), error);
     }
@@ -435,7 +439,7 @@ export class WriteQueue {
 
   /** Does nothing if the part has an outcome already. */
   #settle(part: Part, outcome: Outcome): void {
-    if (!this.#parts.delete(part)) return;
+    if (!this.#parts.delete(part.serial)) return;
     part.slot?.delete(part);
     this.#count(part, -1);
     if (outcome instanceof QuireError) part.link?.fail();
