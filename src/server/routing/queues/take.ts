@@ -1,3 +1,4 @@
+import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
 import type { NodeId } from "../../../base/ids.js";
 import { onAbort } from "../../../base/on-abort.js";
@@ -34,9 +35,9 @@ const LIMITED_WAIT_MS_MIN = 200;
 const FAIR_TURNS = 16;
 
 /**
- * Leases jobs from the broker with the most urgent ones. Waiting takes nothing, so no job is leased that the caller
- * does not get. With `receipts`, leases are returned even after the end of the call, so that the caller can release
- * them.
+ * Leases jobs from the broker with the most urgent ones, or from the first one that gets any while none has. Waiting
+ * takes nothing, so no job is leased that the caller does not get. With `receipts`, leases are returned even after the
+ * end of the call, so that the caller can release them.
  */
 export async function take(
   routing: Routing,
@@ -51,6 +52,14 @@ export async function take(
   const look = { group: group.id, waitMs: 0, attempt: receipts?.attempt } as const;
   // With receipts, the caller has checked the permissions. The broker's own questions are cheaper: see `isFrequent`.
   const asking = receipts === undefined ? context : ownCall(context.remainingMs, context.signal);
+  const takeFrom = async (brokers: readonly NodeId[]): Promise<LeaseDelivery[]> => {
+    for (const nodeId of brokers) {
+      if (context.signal.aborted) break;
+      const leases = await takeAt(routing, nodeId, { group: group.id, ...request }, context).catch(() => []);
+      if (leases.length > 0) return leases;
+    }
+    return [];
+  };
   let announcer: NodeId | undefined;
   for (;;) {
     // One job wakes all polls of its group.
@@ -62,15 +71,14 @@ export async function take(
       const ids = routing.view.topic(group.topic)?.assignments.map(({ replicaSetId }) => replicaSetId) ?? [];
       await untilUnparked(routing, group.topic, ids);
     }
-    const brokers = leadersOf(routing, [group.topic]);
-    // The others had no jobs at the last look, and have announced none since.
-    const ranked = announcer === undefined ? await rankBrokers(routing, brokers, look, asking) : [announcer];
+    const announced = announcer === undefined ? [] : await takeFrom([announcer]);
+    if (announced.length > 0) return announced;
     announcer = undefined;
-    for (const nodeId of ranked) {
-      if (context.signal.aborted) return [];
-      const leases = await takeAt(routing, nodeId, { group: group.id, ...request }, context).catch(() => []);
-      if (leases.length > 0) return leases;
-    }
+    const brokers = leadersOf(routing, [group.topic]);
+    const terms = sumOfTerms(routing, group);
+    const { ranked, haveAllAnswered } = await rankBrokers(routing, brokers, look, asking);
+    const leases = await takeFrom(ranked);
+    if (leases.length > 0) return leases;
     // Jobs that were announced but not handed out are being read from disk, or were taken by others.
     const waitMs = Math.min(
       WAIT_MS_MAX,
@@ -81,11 +89,15 @@ export async function take(
     if (receipts !== undefined && ranked.length > 0) await awaitView(routing, LAG_MS, context.signal, () => true);
     else {
       const first = await waitForJobs(routing, brokers, group, waitMs, asking);
-      // A broker that keeps announcing jobs without handing them out must not hide those of the others.
-      if (ranked.length === 0) announcer = first;
+      // Otherwise another look must rank the jobs, or release those of a repeated attempt.
+      if (ranked.length === 0 && haveAllAnswered && terms === sumOfTerms(routing, group)) announcer = first;
     }
   }
 }
+
+/** Rises with each new leader of a partition. */
+const sumOfTerms = ({ view }: Routing, { topic }: QueueGroupInfo): number =>
+  sumOf(view.topic(topic)?.assignments ?? [], ({ replicaSetId }) => view.leader(replicaSetId)?.term ?? 0);
 
 /** Returns the brokers that have jobs, those with the most urgent ones first. */
 async function rankBrokers(
@@ -93,17 +105,17 @@ async function rankBrokers(
   brokers: readonly NodeId[],
   look: PeekRequest,
   context: CallContext,
-): Promise<NodeId[]> {
+): Promise<{ readonly ranked: readonly NodeId[]; readonly haveAllAnswered: boolean }> {
   const { random } = routing;
-  const peeked = await Promise.all(
-    brokers.map(async (nodeId) => ({ nodeId, priority: highestOf(await peek(routing, nodeId, look, context)) })),
-  );
+  const answers = await Promise.all(brokers.map((nodeId) => peek(routing, nodeId, look, context)));
   const weight = random.below(FAIR_TURNS) === 0 ? 0 : 1_000;
-  return peeked
+  const ranked = brokers
+    .map((nodeId, at) => ({ nodeId, priority: highestOf(answers[at] ?? 0) }))
     .filter(({ priority }) => priority >= 0)
     .map(({ nodeId, priority }) => ({ nodeId, rank: priority * weight + random.below(1_000) }))
     .sort((a, b) => b.rank - a.rank)
     .map(({ nodeId }) => nodeId);
+  return { ranked, haveAllAnswered: !answers.includes(undefined) };
 }
 
 async function takeAt(
@@ -136,7 +148,7 @@ async function waitForJobs(
   const unwatch = onAbort(context.signal, end);
   for (const nodeId of brokers) {
     void peek(routing, nodeId, { group: group.id, waitMs }, { ...context, signal }).then(async (priorities) => {
-      if (priorities === 0) await awaitView(routing, RETRY_MS, signal, () => false);
+      if ((priorities ?? 0) === 0) await awaitView(routing, RETRY_MS, signal, () => false);
       else announcer ??= nodeId;
       end();
     });
@@ -149,8 +161,13 @@ async function waitForJobs(
   return announcer;
 }
 
-/** A broker that does not answer has no jobs. */
-function peek(routing: Routing, nodeId: NodeId, request: PeekRequest, context: CallContext): Promise<PrioritySet> {
+/** Returns undefined if the broker does not answer. */
+function peek(
+  routing: Routing,
+  nodeId: NodeId,
+  request: PeekRequest,
+  context: CallContext,
+): Promise<PrioritySet | undefined> {
   const soon = { ...context, remainingMs: () => Math.min(request.waitMs + ANSWER_MS, context.remainingMs()) };
-  return routing.queueCalls.peek(nodeId, request, soon).catch(() => 0);
+  return routing.queueCalls.peek(nodeId, request, soon).catch(() => undefined);
 }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { QuireError } from "../../../../src/base/errors.js";
 import { Calls } from "../../../../src/client/connection/calls.js";
 import { LocalQueue } from "../../../../src/core/broker/queues/local-queue.js";
 import { startTestCluster } from "../../../../src/testing/start-test-cluster.js";
@@ -39,6 +40,21 @@ test("a waiting Take gets a new job without asking the leaders again", async (t)
 
   assert.equal((await taken).jobs.length, 1);
   assert.equal(peeks.callCount(), 2);
+});
+
+test("a waiting Take looks again if a leader has missed its first look, which may release jobs", async (t) => {
+  const { topic, calls } = await clusterWithCalls(t);
+  const peeks = t.mock.method(LocalQueue.prototype, "whenAvailable").mock;
+  peeks.mockImplementationOnce(() => {
+    throw new QuireError("NOT_READY", "the look is lost");
+  });
+  const taken = calls.call(queueService.Take, { topic: "jobs", group: "group", maxWaitMs: 4_000 }, {});
+  while (peeks.callCount() < 2) await topic.describe();
+
+  await topic.send(1);
+
+  assert.equal((await taken).jobs.length, 1);
+  assert.equal(peeks.callCount(), 3);
 });
 
 test("a result for a job that another worker has got names the lease as a cause", async (t) => {
