@@ -44,7 +44,7 @@ export class MqttParts {
     this.retained = new Retained(routing, { mappings: this.mappings, calls: this.calls, dropped: this.dropped.count });
     this.backup = new SessionBackup(routing, this.calls);
     this.ranges = new SourceRanges(routing, this.calls);
-    this.cache = new MessageCache(routing);
+    this.cache = new MessageCache(routing, () => (this.sessions?.memory.queued ?? 0) > 0);
     this.coordinators = new Coordinators(routing, this.calls);
     this.operator = new MqttOperator(routing, this.calls);
     this.producerIds = routing.ownProducerIds;

@@ -48,6 +48,7 @@ const READ_MS_MAX = 3_000;
 /** Decodes each batch once for all subscribers and coordinators of a broker, and reads the records of backlogs. */
 export class MessageCache {
   readonly #routing: MqttRouting;
+  readonly #hasQueued: () => boolean;
   readonly #byOffset = new Map<ReplicaSetId, InFlightMap<number, DecodedBatch>>();
   readonly #batches = new Fifo<DecodedBatch>();
   readonly #decoding = new InFlightMap<string, Promise<DecodedBatch>>();
@@ -56,8 +57,10 @@ export class MessageCache {
   readonly #readsOfSource = new Map<ReplicaSetId, Slots>();
   #bytes = 0;
 
-  constructor(routing: MqttRouting) {
+  /** @param hasQueued whether a connection has queued messages, which it may need from the cache */
+  constructor(routing: MqttRouting, hasQueued: () => boolean) {
     this.#routing = routing;
+    this.#hasQueued = hasQueued;
   }
 
   find({ source, offset }: Place): StoredMessage | undefined {
@@ -168,11 +171,12 @@ export class MessageCache {
     return this.#keep({ source, baseOffset, recordCount, bytes, decodedMs: clock.monotonicMs(), messages });
   }
 
-  /** Evicts by size and by age. The newest batch stays even if it exceeds the size of the cache. */
+  /** Evicts by size, and by age while nothing is queued. The newest batch stays even if it exceeds the size. */
   #keep(batch: DecodedBatch): DecodedBatch {
+    const hasQueued = this.#hasQueued();
     for (let oldest = this.#batches.at(0); oldest !== undefined; oldest = this.#batches.at(0)) {
       const hasRoom = this.#bytes + batch.bytes <= mqttLimits.cacheBytes;
-      if (hasRoom && batch.decodedMs - oldest.decodedMs <= mqttLimits.cacheMs) break;
+      if (hasRoom && (hasQueued || batch.decodedMs - oldest.decodedMs <= mqttLimits.cacheMs)) break;
       this.#batches.shift();
       this.#forget(oldest);
     }

@@ -9,10 +9,10 @@ import type { FetchedBatch } from "../../../../../src/server/routing/fetched-bat
 
 const source = replicaSetId(1);
 
-function newCache() {
+function newCache(queued = 0) {
   const clock = { nowMs: 0, monotonicMs: () => clock.nowMs };
   const routing = { clock, view: { partitionOf: () => undefined }, mqttBroker: { config: {} } };
-  const cache = new MessageCache(routing as unknown as MqttRouting);
+  const cache = new MessageCache(routing as unknown as MqttRouting, () => queued > 0);
   const batch = encodeRecords([{ key: Buffer.from("room/1"), value: Buffer.from("21.5"), headers: [] }], 1);
   const decodeAt = (baseOffset: number) =>
     cache.decode(source, { ...batch, baseOffset, compression: 0 } as unknown as FetchedBatch);
@@ -26,14 +26,19 @@ test("a small cached message keeps no more memory alive than the cache has count
   assert.ok(payload.buffer.byteLength <= bytes, `${payload.buffer.byteLength} of ${bytes} bytes`);
 });
 
-test("a new batch evicts the old ones although the cache has room", async () => {
-  const { clock, cache, decodeAt } = newCache();
-
+async function cachedAfterAging(queued: number): Promise<boolean[]> {
+  const { clock, cache, decodeAt } = newCache(queued);
   for (const [offset, nowMs] of [0, 1, mqttLimits.cacheMs + 1].entries()) {
     clock.nowMs = nowMs;
     await decodeAt(offset);
   }
+  return [0, 1, 2].map((offset) => cache.find({ source, offset }) !== undefined);
+}
 
-  const isCached = [0, 1, 2].map((offset) => cache.find({ source, offset }) !== undefined);
-  assert.deepEqual(isCached, [false, true, true]);
+test("a new batch evicts the old ones although the cache has room", async () => {
+  assert.deepEqual(await cachedAfterAging(0), [false, true, true]);
+});
+
+test("old batches stay while a slow subscriber may need them", async () => {
+  assert.deepEqual(await cachedAfterAging(1), [true, true, true]);
 });
