@@ -16,6 +16,7 @@ import { YoungGrowth } from "../../base/heap/young-growth.js";
 import { MIB } from "../../base/limits.js";
 import type { Logger } from "../../base/ports.js";
 import { PerformanceObserver, performanceConstants } from "../../base/system-ports.js";
+import { measureMachine } from "../../node/machine-size.js";
 import type { Config } from "../../server/config/settings.js";
 
 /** The live objects of a broker that has just started. */
@@ -31,6 +32,7 @@ const ownStart = (): NodeStart => ({ flags: process.execArgv, environment: proce
 const planOf = ({ processes, memoryBytes, cache, produce, tiering }: Config): HeapPlan =>
   heapPlan({
     ...machineFacts(),
+    cores: measureMachine().cores,
     brokers: processes,
     settingBytes: memoryBytes,
     cacheBytes: cache.bytesMax + produce.inflightBytesMax + (tiering.store === "" ? 0 : tiering.cacheBytes),
@@ -46,13 +48,13 @@ const ownExecve = (): Execve | undefined => {
 
 /**
  * Returns the flags to add to `NODE_OPTIONS` if `quire server` cannot size its heap with this Node. `NODE_OPTIONS`
- * takes only the maximum sizes.
+ * takes only the maximum sizes and the number of V8's threads.
  */
 export const missingNodeOptions = (config: Config): string[] =>
   ownExecve() !== undefined || config.processes > 1
     ? []
     : plannedStart(planOf(config), { flags: [], environment: process.env }).flags.filter((flag) =>
-        /^--max-/.test(flag),
+        /^--(max-|v8-pool-size)/.test(flag),
       );
 
 /** Starts this command again in the same process, if it lacks flags and nothing is lost by that. Otherwise returns. */

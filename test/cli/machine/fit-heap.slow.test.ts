@@ -8,6 +8,8 @@ import { createInterface } from "node:readline";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { fastClientFlags } from "../../../src/base/heap/buffer-flags.js";
+import { V8_THREADS_MAX } from "../../../src/base/heap/heap-plan.js";
+import { measureMachine } from "../../../src/node/machine-size.js";
 import { QUIRE } from "../../support/run-quire.js";
 
 const canRestart = "execve" in process && process.platform !== "win32";
@@ -49,7 +51,9 @@ test("with the options that quire config prints, a broker has its planned heap i
     encoding: "utf8",
     env: { ...process.env, NODE_OPTIONS: "" },
   });
-  assert.equal((await heapLine(context, nodeOptions.trim(), flags))["heapMibMax"], 696 + 3 * 16);
+  const line = await heapLine(context, nodeOptions.trim(), flags);
+  assert.equal(line["heapMibMax"], 696 + 3 * 16);
+  assert.equal(String(line["nodeFlags"]).includes("--v8-pool-size"), measureMachine().cores < V8_THREADS_MAX + 1);
 });
 
 test("the sizes of a broker's heap do not replace the limit of a thread, such as the console's", () => {
