@@ -76,3 +76,16 @@ test("the records of a stream that the client cancels are still written", async 
   slow.commitAll();
   await until(() => slow.log.endOffset === 2);
 });
+
+test("a broker that stops answers a request that is not committed yet, and then ends the stream", async (context) => {
+  const { stream, slow, server, stubs } = await start(context);
+  slow.commitsAtOnce = false;
+  stream.send(request(0));
+  await until(() => slow.proposals === 1);
+  const stopped = server.stop(2_000);
+  slow.commitAll();
+  await stream.endsWith("SHUTTING_DOWN");
+  assert.deepEqual(stream.received.map(placesOf), [["0@0"]]);
+  stubs.close();
+  await stopped;
+});

@@ -7,6 +7,7 @@ const foundBy =
     leftTo(tests, mutant(`write: ${name}`, [file, find, replace]));
 const inSlowScenario = foundBy("test/simulation/scenarios/send.slow.test.ts");
 const inScenario = foundBy("test/simulation/scenarios/send.test.ts");
+const inEdge = foundBy("test/api/send-stream.test.ts");
 const inUnit = foundBy("test/server/routing/streams/write.test.ts");
 const inFencing = foundBy("test/server/routing/streams/write-fencing.test.ts");
 
@@ -35,7 +36,7 @@ export const writeMutants: readonly Mutant[] = [
     "({ producerId: 1, epoch: 0, epochs: 99 })",
   ),
   inSlowScenario("an unknown outcome is reported as not written", QUEUE, "part.isSent ? this.#unknown() : ", ""),
-  inScenario(
+  inEdge(
     "a stream ends before its responses when the broker stops",
     SEND,
     "this.#ending ??= reason;",
