@@ -7,8 +7,8 @@ usage() {
   cat << TEXT
 .ci/run                      what must pass before a change lands: ${always[*]}
 .ci/run STEP…                only these steps
-.ci/run --release [SUITE…]   all steps and long suites, with more random cases. It takes hours, and resumes where it
-                             was interrupted. The suite ci stands for the steps
+.ci/run --release [SUITE…]   all steps and long suites. It takes hours, and resumes where it was interrupted.
+                             The suite ci stands for the steps
 npm run suite                lists the long suites
 TEXT
 }

@@ -1,16 +1,18 @@
-// `npm test -- [--all | part of a path …]`: builds the project and runs its tests.
+// `npm test -- [--all | --thorough] [part of a path …]`: builds the project and runs its tests.
 import { readCommandLine } from "./lib/command-line.mjs";
 
-const USAGE = `npm test -- [--all | PART_OF_A_PATH …]
+const USAGE = `npm test -- [--all | --thorough] [PART_OF_A_PATH …]
 
 Runs the tests. Without arguments, leaves out the slow ones: test/system and *.slow.test.ts.
 With --all, leaves out only the few that belong to long suites.
+With --thorough, runs only the files that have more cases than CI tries, with all of these.
 With parts of paths, runs the matching files and prints the name of each test.`;
 
 const { values, positionals: parts } = readCommandLine(USAGE, {
   allowPositionals: true,
-  options: { all: { type: "boolean" } },
+  options: { all: { type: "boolean" }, thorough: { type: "boolean" } },
 });
 await import("./build.mjs");
 const { runTests } = await import("../dist/scripts/test/run-tests.js");
-process.exitCode = (await runTests({ parts, withSlow: values.all || parts.length > 0 })) ? 0 : 1;
+const withSlow = values.all || values.thorough || parts.length > 0;
+process.exitCode = (await runTests({ parts, withSlow, isThorough: values.thorough })) ? 0 : 1;

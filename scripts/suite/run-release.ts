@@ -48,7 +48,8 @@ async function resultOfRunning(run: Run, version: Version): Promise<Result | und
   const startMs = performance.now();
   const args = run.suite === CI ? [] : [run.suite, "--", ...run.options];
   const child = spawn("bash", [".ci/run", ...args], {
-    env: { ...process.env, TEST_THOROUGH: "1" },
+    // The steps of CI run as they do for every change. The suite `thorough` has the other cases of their tests.
+    env: { ...process.env, TEST_THOROUGH: run.suite === CI ? undefined : "1" },
     stdio: ["ignore", "pipe", "pipe"],
   });
   const log = createWriteStream(path);

@@ -28,6 +28,12 @@ export const SUITES: readonly Suite[] = [
     pieces: ["mixed", "random", "features", "tiers"].map((piece) => ["--piece", piece]),
   },
   {
+    name: "thorough",
+    minutes: 35,
+    needs: "",
+    checks: "Tests of which CI tries a sample run with all their cases, such as a fault at every step of a scenario.",
+  },
+  {
     name: "mutants",
     minutes: 120,
     needs: "",

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { run } from "node:test";
@@ -12,9 +12,11 @@ export interface TestSelection {
   /** Runs only the files whose path contains one of these, if there are any. */
   readonly parts: readonly string[];
   readonly withSlow: boolean;
+  /** Runs only the files that have more cases with `TEST_THOROUGH=1`, and sets it. */
+  readonly isThorough?: boolean;
   /** The folder that contains the compiled folder `test`. Default: `dist`. */
   readonly folder?: string;
-  /** Only ends tests that hang. Default: 10 minutes. */
+  /** Only ends tests that hang. Default: 10 minutes, or 90 if `isThorough`, which multiplies the cases. */
   readonly timeoutMsPerFile?: number;
 }
 
@@ -25,20 +27,27 @@ const PROCESSES = Math.min(availableParallelism() + 1, 8);
 /** These take minutes, and belong to the long suites `releases` and `bench`. They run only if a path names them. */
 const OF_LONG_SUITES = /\/(upgrade-from-0\.3|bench-restarts|bench-command|bench-profile)\./;
 
-/** Runs the tests and prints the report. Returns whether all passed. */
-export async function runTests({
-  parts,
-  withSlow,
-  folder = DIST,
-  timeoutMsPerFile = 10 * 60_000,
-}: TestSelection): Promise<boolean> {
+/** A file has more cases if it reads the variable itself, or through a scenario with a fault at every step. */
+const hasMoreCases = (compiled: string): boolean => /TEST_THOROUGH|EveryStep\(/.test(readFileSync(compiled, "utf8"));
+
+function chooseFiles(folder: string, { parts, withSlow, isThorough }: TestSelection): string[] {
   const files = testFilesIn(folder).filter(
     (file) =>
       (parts.length === 0 ? !OF_LONG_SUITES.test(file) : parts.some((part) => file.includes(part))) &&
       (withSlow || !isSlow(file)),
   );
+  return Object.entries(compiledFiles(folder, files))
+    .filter(([, compiled]) => !isThorough || hasMoreCases(compiled))
+    .map(([file]) => file);
+}
+
+/** Runs the tests and prints the report. Returns whether all passed. */
+export async function runTests(selection: TestSelection): Promise<boolean> {
+  const { parts, withSlow, isThorough, folder = DIST, timeoutMsPerFile = (isThorough ? 90 : 10) * 60_000 } = selection;
+  const files = chooseFiles(folder, selection);
   if (files.length === 0) {
-    console.error(parts.length === 0 ? "there are no tests" : `no path of a test contains ${parts.join(" or ")}`);
+    const kind = isThorough ? "a test with more cases" : "a test";
+    console.error(parts.length === 0 ? "there are no tests" : `no path of ${kind} contains ${parts.join(" or ")}`);
     return false;
   }
   const scratch = mkdtempSync(join(tmpdir(), "quire-tests-"));
@@ -51,10 +60,12 @@ export async function runTests({
   // The tests trust only their own certificates, and Node would parse these in each of their processes, for about 100
   // ms.
   delete process.env["NODE_EXTRA_CA_CERTS"];
+  if (isThorough) process.env["TEST_THOROUGH"] = "1";
 
   const startMs = performance.now();
   const report = new TestReport(parts.length > 0 ? "tests" : withSlow ? "files" : "failures");
-  const programs = groupsOf(files).map((group) =>
+  const groups = isThorough ? files.map((file) => [file]) : groupsOf(files);
+  const programs = groups.map((group) =>
     writeProgram(scratch, { files: compiledFiles(folder, group), timeoutMsPerFile }),
   );
   // The longer limit also ends a process that is stuck in a loop.

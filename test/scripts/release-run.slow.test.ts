@@ -10,7 +10,7 @@ const skip = spawnSync("bash", ["-c", "git --version"]).status !== 0 && "needs b
 const PROGRAM = resolve("dist/scripts/suite/main.js");
 /** Notes its arguments, and then does what the file dist/SUITE says. */
 const CI_RUN = `name=\${1-ci}
-echo "$name $TEST_THOROUGH" >> dist/calls
+echo $name $TEST_THOROUGH >> dist/calls
 [ ! -e "dist/$name" ] || source "dist/$name"`;
 
 /** A repository whose suites are stubs. */
@@ -42,11 +42,11 @@ function project(t: TestContext) {
   return { write, commit, suite, release: (...names: string[]) => suite("--release", ...names) };
 }
 
-test("a release runs every suite with more random cases, and resumes after an interruption", { skip }, (t) => {
+test("a release runs CI, then every suite with more cases, and resumes after an interruption", { skip }, (t) => {
   const { write, release } = project(t);
   write("dist/faults", "kill $$");
   const first = release();
-  assert.deepEqual([first.status, first.calls[0], first.calls.at(-1)], [1, "ci 1", "faults 1"]);
+  assert.deepEqual([first.status, first.calls[0], first.calls.at(-1)], [1, "ci", "faults 1"]);
   assert.match(first.stdout, /^\| ci \| \w{9} \| \d+ s \| passed \|$.*^\| faults \| {2}\| {2}\| not run \|$/ms);
 
   write("dist/faults", "");
@@ -54,7 +54,7 @@ test("a release runs every suite with more random cases, and resumes after an in
   assert.deepEqual([second.status, second.calls[0]], [0, "faults 1"]);
   assert.match(second.stdout, /\| (\d+) of \1 passed \|/);
   const called = new Set([...first.calls, ...second.calls]);
-  assert.deepEqual(called, new Set(["ci 1", ...SUITES.map(({ name }) => `${name} 1`)]));
+  assert.deepEqual(called, new Set(["ci", ...SUITES.map(({ name }) => `${name} 1`)]));
   assert.deepEqual(release().calls, []);
 });
 

@@ -68,6 +68,18 @@ test("the quick run names only the files with a failed or skipped test", () => {
   assert.doesNotMatch(run(files, { withSlow: false }).stdout, /a figure/);
 });
 
+test("a thorough run has only the files with more cases, and asks for them", () => {
+  const files = {
+    a: `test("t", () => console.log("cases:", process.env.TEST_THOROUGH));`,
+    b: `const atEveryStep = () => {}; test("t", () => atEveryStep());`,
+    c: `test("t", () => {});`,
+  };
+  const { status, stdout } = run(files, { isThorough: true });
+  assert.equal(status, 0, stdout);
+  assert.match(stdout, /^cases: 1$/m);
+  assert.deepEqual(stdout.match(/(?<=✔ test\/x\/)\w/g), ["a", "b"]);
+});
+
 test("no async hook follows the promises of a test", () => {
   const { stdout } = run({
     a: `import { executionAsyncResource } from "node:async_hooks";
