@@ -131,6 +131,24 @@ test("a batch whose answer is lost is not written again in the child, and the ba
   assert.deepEqual([cluster.values("t", 0), cluster.values("t", 1)], [["first", values[0]], values.slice(1)]);
 });
 
+test("a batch in doubt stays with the parent, although the metadata has the fence", async (context) => {
+  const { cluster, topic, refusalOf, fence, record, learned, refused } = await growingTopic(context);
+  cluster.onBatch = () => {
+    cluster.onBatch = () => new QuireError("LEADER_UNKNOWN", "no leader yet");
+    return "append-and-drop";
+  };
+  const sent = topic.send("once", { key: MOVED });
+  await refused();
+  fence(2);
+  record();
+  await learned();
+  await Promise.race([refused(), sent]);
+  cluster.onBatch = refusalOf;
+  const { partition, offset } = await sent;
+  assert.deepEqual([partition, offset], [0, 1]);
+  assert.deepEqual([cluster.values("t", 0), cluster.values("t", 1)], [["first", "once"], []]);
+});
+
 for (const idempotence of [true, false]) {
   test(`records with a chosen partition or no key stay there in order, with idempotence ${idempotence}`, async (context) => {
     const { cluster, topic, fence, record, refused } = await growingTopic(context, { idempotence, batchBytes: 1_024 });
