@@ -28,6 +28,13 @@ export const SUITES: readonly Suite[] = [
     pieces: ["mixed", "random", "features", "tiers"].map((piece) => ["--piece", piece]),
   },
   {
+    name: "heavy",
+    minutes: 10,
+    needs: "root, micromamba, the git history",
+    checks:
+      "The slowest tests, most of them on real clusters: full disks, lost quorums, the contract of all protocols.",
+  },
+  {
     name: "thorough",
     minutes: 35,
     needs: "",
@@ -35,7 +42,7 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "mutants",
-    minutes: 120,
+    minutes: 100,
     needs: "",
     checks: "The simulation and the tests find each of several hundred mistakes that are planted in the code.",
     pieces: PARTS.map((part) => ["--only", part]),

@@ -23,7 +23,7 @@ const simulationsIn = (output: string) =>
     output.match(/^npm run sim .*/gm)?.flatMap((line) => line.match(/--(?!separately|coverage|only)[a-z]+/g) ?? []),
   );
 
-test("every run has the checks, all tests, a slice of each simulation and a client of each protocol", { skip }, () => {
+test("every run has the checks, the tests, a slice of each simulation and a client of each protocol", { skip }, () => {
   const { status, stdout } = run();
   assert.equal(status, 0);
   assert.match(stdout, /^npm run check .*^npm test -- --all/ms);

@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { testFilesIn } from "../../scripts/test/group-program.js";
 import { groupsOf } from "../../scripts/test/groups.js";
+import { HEAVY_TESTS } from "../../scripts/test/heavy-tests.js";
 
 /** Runs test files, which are given as their code, in one group. */
 function run(files: Record<string, string>, options = {}) {
   const folder = mkdtempSync(join(tmpdir(), "quire-runner-"));
   try {
-    mkdirSync(join(folder, "test/x"), { recursive: true });
     writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
     for (const [name, code] of Object.entries(files)) {
-      writeFileSync(
-        join(folder, `test/x/${name}.test.js`),
-        `import { after, afterEach, before, describe, test } from "node:test";\n${code}`,
-      );
+      const path = join(folder, name.endsWith(".ts") ? name.replace(/ts$/, "js") : `test/x/${name}.test.js`);
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(path, `import { after, afterEach, before, describe, test } from "node:test";\n${code}`);
     }
     const main = `import { runTests } from ${JSON.stringify(new URL("../../scripts/test/run-tests.js", import.meta.url))};
       process.exitCode = (await runTests({ parts: [], withSlow: true, ...${JSON.stringify({ folder, ...options })} })) ? 0 : 1;`;
@@ -78,6 +78,23 @@ test("a thorough run has only the files with more cases, and asks for them", () 
   assert.equal(status, 0, stdout);
   assert.match(stdout, /^cases: 1$/m);
   assert.deepEqual(stdout.match(/(?<=✔ test\/x\/)\w/g), ["a", "b"]);
+});
+
+test("a heavy file runs in its suite, or if a path names it", () => {
+  const [heavy = ""] = HEAVY_TESTS;
+  const files = { a: `test("t", () => {});`, [heavy]: `test("t", () => {});` };
+  const passed = (options: object) => run(files, options).stdout.match(/(?<=^✔ )\S+/gm);
+  assert.deepEqual(passed({}), ["test/x/a.test.ts"]);
+  assert.deepEqual(passed({ isHeavy: true }), [heavy]);
+  assert.deepEqual(passed({ parts: [heavy] }), [heavy]);
+});
+
+test("each heavy file exists, unless its protocol was removed", () => {
+  const files = testFilesIn("dist");
+  assert.deepEqual(
+    HEAVY_TESTS.filter((file) => !files.includes(file) && existsSync(dirname(file))),
+    [],
+  );
 });
 
 test("no async hook follows the promises of a test", () => {
