@@ -22,6 +22,8 @@ const RESULTS = join(FOLDER, "results.jsonl");
 const SOURCE = ["src", "proto", "python", "deploy", "scripts/build", "Dockerfile", "package.json", "package-lock.json"];
 /** Texts and tests in those folders. */
 const NOT_SOURCE = /\/README\.md$|\tpython\/tests\//;
+/** These try only a sample of the cases of their tests, because the suite `thorough` has all. */
+const WITH_SAMPLES = [CI, "heavy"];
 
 const git = (...args: string[]): string => execFileSync("git", args, { encoding: "utf8" }).trim();
 
@@ -48,8 +50,7 @@ async function resultOfRunning(run: Run, version: Version): Promise<Result | und
   const startMs = performance.now();
   const args = run.suite === CI ? [] : [run.suite, "--", ...run.options];
   const child = spawn("bash", [".ci/run", ...args], {
-    // The steps of CI run as they do for every change. The suite `thorough` has the other cases of their tests.
-    env: { ...process.env, TEST_THOROUGH: run.suite === CI ? undefined : "1" },
+    env: { ...process.env, TEST_THOROUGH: WITH_SAMPLES.includes(run.suite) ? undefined : "1" },
     stdio: ["ignore", "pipe", "pipe"],
   });
   const log = createWriteStream(path);

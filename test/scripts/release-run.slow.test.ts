@@ -42,7 +42,7 @@ function project(t: TestContext) {
   return { write, commit, suite, release: (...names: string[]) => suite("--release", ...names) };
 }
 
-test("a release runs CI, then every suite with more cases, and resumes after an interruption", { skip }, (t) => {
+test("a release runs CI and every suite, most with more cases, and resumes after an interruption", { skip }, (t) => {
   const { write, release } = project(t);
   write("dist/faults", "kill $$");
   const first = release();
@@ -54,7 +54,7 @@ test("a release runs CI, then every suite with more cases, and resumes after an 
   assert.deepEqual([second.status, second.calls[0]], [0, "faults 1"]);
   assert.match(second.stdout, /\| (\d+) of \1 passed \|/);
   const called = new Set([...first.calls, ...second.calls]);
-  assert.deepEqual(called, new Set(["ci", ...SUITES.map(({ name }) => `${name} 1`)]));
+  assert.deepEqual(called, new Set(["ci", ...SUITES.map(({ name }) => (name === "heavy" ? name : `${name} 1`))]));
   assert.deepEqual(release().calls, []);
 });
 
