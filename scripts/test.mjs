@@ -1,20 +1,26 @@
-// `npm test -- [--all | --heavy | --thorough] [part of a path …]`: builds the project and runs its tests.
+// `npm test -- [OPTION…] [part of a path …]`: builds the project and runs its tests.
 import { readCommandLine } from "./lib/command-line.mjs";
 
-const USAGE = `npm test -- [--all | --heavy | --thorough] [PART_OF_A_PATH …]
+const USAGE = `npm test -- [--all [--except-heavy] | --heavy | --thorough] [PART_OF_A_PATH …]
 
 Runs the tests. Without arguments, leaves out the slow ones: test/system and *.slow.test.ts.
-With --all, leaves out only those that belong to long suites.
-With --heavy, runs only the files that take too long for CI.
+With --all, leaves out only the few that belong to long suites.
+With --heavy, runs only the files that take too long for CI. --except-heavy leaves these out, as CI does.
 With --thorough, runs only the files that have more cases than CI tries, with all of these.
 With parts of paths, runs the matching files and prints the name of each test.`;
 
 const { values, positionals: parts } = readCommandLine(USAGE, {
   allowPositionals: true,
-  options: { all: { type: "boolean" }, heavy: { type: "boolean" }, thorough: { type: "boolean" } },
+  options: {
+    all: { type: "boolean" },
+    heavy: { type: "boolean" },
+    "except-heavy": { type: "boolean" },
+    thorough: { type: "boolean" },
+  },
 });
 await import("./build.mjs");
 const { runTests } = await import("../dist/scripts/test/run-tests.js");
 const { all, heavy: isHeavy, thorough: isThorough } = values;
+const heavy = isHeavy ? "only" : values["except-heavy"] ? "except" : undefined;
 const withSlow = all || isHeavy || isThorough || parts.length > 0;
-process.exitCode = (await runTests({ parts, withSlow, isHeavy, isThorough })) ? 0 : 1;
+process.exitCode = (await runTests({ parts, withSlow, heavy, isThorough })) ? 0 : 1;

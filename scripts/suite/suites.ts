@@ -38,7 +38,7 @@ export const SUITES: readonly Suite[] = [
     name: "thorough",
     minutes: 35,
     needs: "",
-    checks: "Tests of which CI tries a sample run with all their cases, such as a fault at every step of a scenario.",
+    checks: "All cases of the tests that CI only samples, such as a fault at every step of a scenario.",
   },
   {
     name: "mutants",

@@ -13,8 +13,8 @@ export interface TestSelection {
   /** Runs only the files whose path contains one of these, if there are any. */
   readonly parts: readonly string[];
   readonly withSlow: boolean;
-  /** Runs only the files that take too long for CI. */
-  readonly isHeavy?: boolean;
+  /** Runs only the files that take too long for CI, or only the others. Default: both. */
+  readonly heavy?: "only" | "except";
   /** Runs only the files that have more cases with `TEST_THOROUGH=1`, and sets it. */
   readonly isThorough?: boolean;
   /** The folder that contains the compiled folder `test`. Default: `dist`. */
@@ -33,7 +33,7 @@ const OF_LONG_SUITES = /\/(upgrade-from-0\.3|bench-restarts|bench-command|bench-
 /** A file has more cases if it reads the variable itself, or through a scenario with a fault at every step. */
 const hasMoreCases = (compiled: string): boolean => /TEST_THOROUGH|EveryStep\(/.test(readFileSync(compiled, "utf8"));
 
-function chooseFiles(folder: string, { parts, withSlow, isHeavy, isThorough }: TestSelection): string[] {
+function chooseFiles(folder: string, { parts, withSlow, heavy, isThorough }: TestSelection): string[] {
   const files = testFilesIn(folder).filter(
     (file) =>
       (parts.length === 0 ? !OF_LONG_SUITES.test(file) : parts.some((part) => file.includes(part))) &&
@@ -41,8 +41,7 @@ function chooseFiles(folder: string, { parts, withSlow, isHeavy, isThorough }: T
   );
   if (isThorough)
     return Object.entries(compiledFiles(folder, files)).flatMap(([file, path]) => (hasMoreCases(path) ? file : []));
-  if (isHeavy) return files.filter((file) => HEAVY_TESTS.includes(file));
-  return parts.length > 0 ? files : files.filter((file) => !HEAVY_TESTS.includes(file));
+  return heavy === undefined ? files : files.filter((file) => HEAVY_TESTS.includes(file) === (heavy === "only"));
 }
 
 /** Runs the tests and prints the report. Returns whether all passed. */
@@ -50,7 +49,7 @@ export async function runTests(selection: TestSelection): Promise<boolean> {
   const { parts, withSlow, isThorough, folder = DIST, timeoutMsPerFile = (isThorough ? 90 : 10) * 60_000 } = selection;
   const files = chooseFiles(folder, selection);
   if (files.length === 0) {
-    const kind = isThorough || selection.isHeavy ? "a test of this suite" : "a test";
+    const kind = isThorough || selection.heavy !== undefined ? "a test of this suite" : "a test";
     console.error(parts.length === 0 ? "there are no tests" : `no path of ${kind} contains ${parts.join(" or ")}`);
     return false;
   }
@@ -76,6 +75,6 @@ export async function runTests(selection: TestSelection): Promise<boolean> {
   for await (const event of run({ files: programs, concurrency: PROCESSES, timeout: 1.5 * timeoutMsPerFile }))
     report.add(event);
   const hasPassed = report.end(performance.now() - startMs);
-  if (!withSlow) console.log("test/system and *.slow.test.ts were left out; `npm test -- --all` runs what CI does.");
+  if (!withSlow) console.log("test/system and *.slow.test.ts were left out; `npm test -- --all` includes them.");
   return hasPassed;
 }

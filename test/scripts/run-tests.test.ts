@@ -80,13 +80,13 @@ test("a thorough run has only the files with more cases, and asks for them", () 
   assert.deepEqual(stdout.match(/(?<=✔ test\/x\/)\w/g), ["a", "b"]);
 });
 
-test("a heavy file runs in its suite, or if a path names it", () => {
+test("the heavy files run with the others, unless they are chosen or left out", () => {
   const [heavy = ""] = HEAVY_TESTS;
   const files = { a: `test("t", () => {});`, [heavy]: `test("t", () => {});` };
   const passed = (options: object) => run(files, options).stdout.match(/(?<=^✔ )\S+/gm);
-  assert.deepEqual(passed({}), ["test/x/a.test.ts"]);
-  assert.deepEqual(passed({ isHeavy: true }), [heavy]);
-  assert.deepEqual(passed({ parts: [heavy] }), [heavy]);
+  assert.deepEqual(passed({ heavy: "except" }), ["test/x/a.test.ts"]);
+  assert.deepEqual(passed({ heavy: "only" }), [heavy]);
+  assert.deepEqual(new Set(passed({})), new Set([heavy, "test/x/a.test.ts"]));
 });
 
 test("each heavy file exists, unless its protocol was removed", () => {
