@@ -48,8 +48,7 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
     const child = new WorkerProcess<SeedCalls>({
       name: "a simulation",
       program: worker,
-      // Node 26.15 can abort in a fast call of Buffer's `copy`: "Lazy deopt after a fast API call with return value".
-      nodeArguments: ["--max-semi-space-size=32", "--no-turbo-fast-api-calls"],
+      nodeArguments: ["--max-semi-space-size=32"],
     });
     try {
       for (const task of unstarted) {

@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { zeroedBuffer } from "../../base/own-buffer.js";
 import { markedUnicode, unmarkedUnicode } from "../../server/config/unicode.js";
 
 /** After this many bytes, the encoding is detected even if the first line has not ended. */
@@ -6,17 +7,17 @@ const START_BYTES_MAX = 64 * 1024;
 const NEWLINE = 10;
 /** U+FFFD in UTF-8, which a decoder writes in place of invalid bytes. */
 const REPLACEMENT = Buffer.from("\uFFFD");
-const INVALID_UTF8 = Buffer.alloc(REPLACEMENT.length, 0xff);
+const INVALID_UTF8 = zeroedBuffer(REPLACEMENT.length).fill(0xff);
 
 /** Common formats of files that are not text: the first bytes of such a file, and the remedy. */
 const NOT_TEXT: readonly (readonly [start: Buffer, remedy: string])[] = [
-  [Buffer.of(0x1f, 0x8b), "gzip: unpack it first, as in gzip -dc FILE | quire produce TOPIC"],
-  [Buffer.of(0x28, 0xb5, 0x2f, 0xfd), "zstd: unpack it first, as in zstd -dc FILE | quire produce TOPIC"],
+  [Buffer.from([0x1f, 0x8b]), "gzip: unpack it first, as in gzip -dc FILE | quire produce TOPIC"],
+  [Buffer.from([0x28, 0xb5, 0x2f, 0xfd]), "zstd: unpack it first, as in zstd -dc FILE | quire produce TOPIC"],
   [
     Buffer.from("PK\x03\x04"),
     "a zip archive or a workbook of a spreadsheet: first unpack it, or save it as CSV in UTF-8",
   ],
-  [Buffer.of(0xd0, 0xcf, 0x11, 0xe0), "an Office document: first save it as text or CSV in UTF-8"],
+  [Buffer.from([0xd0, 0xcf, 0x11, 0xe0]), "an Office document: first save it as text or CSV in UTF-8"],
 ];
 
 export interface DecodedText {

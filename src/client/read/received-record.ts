@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { KIB } from "../../base/limits.js";
+import { ownCopy } from "../../base/own-buffer.js";
 import { RecordsCursor } from "../../wire/codecs/records-codec.js";
 import type { RecordBatch } from "../../wire/messages/messages.js";
 import type { BatchBody } from "../compression/body-decompressor.js";
@@ -28,18 +29,6 @@ const PIECE_BYTES = 8 * KIB;
 const SHARED_BYTES_MAX = PIECE_BYTES / 2;
 
 /**
- * Returns a copy that fills its own memory. `Buffer.from` may use Node's shared pool instead, and the copy would then
- * keep the whole pool in memory.
- *
- * @internal
- */
-export function copyOf(bytes: Buffer): Buffer {
-  const copy = Buffer.allocUnsafeSlow(bytes.length);
-  bytes.copy(copy);
-  return copy;
-}
-
-/**
  * The class with which `subarray` creates a `Buffer`. Called directly, it spares the getter `buffer`, which runs in
  * V8's C++ code.
  */
@@ -66,11 +55,11 @@ export class BodyCopier {
   }
 
   copy(start: number, end: number): Buffer {
-    if (end - start > SHARED_BYTES_MAX) return copyOf(this.#body.subarray(start, end));
+    if (end - start > SHARED_BYTES_MAX) return ownCopy(this.#body.subarray(start, end));
     if (this.#piece === undefined || start < this.#start || end > this.#end) {
       this.#start = start;
       this.#end = Math.min(start + PIECE_BYTES, this.#body.length);
-      this.#piece = copyOf(this.#body.subarray(start, this.#end)).buffer;
+      this.#piece = ownCopy(this.#body.subarray(start, this.#end)).buffer;
     }
     return new BufferView(this.#piece, start - this.#start, end - start);
   }

@@ -1,7 +1,8 @@
 import { isUtf8 } from "node:buffer";
 import { QuireError } from "../../base/errors.js";
+import { ownCopy } from "../../base/own-buffer.js";
 import type { Relative } from "../../base/topics/growth.js";
-import { copyOf, type ReceivedRecord, unreadableValue } from "../read/received-record.js";
+import { type ReceivedRecord, unreadableValue } from "../read/received-record.js";
 import { schemaOf, type TopicSchema } from "../schema/topic-schema.js";
 import { json, type Serializer, text } from "../shared/serializers.js";
 import type { PartitionProgress } from "./partition-progress.js";
@@ -34,7 +35,7 @@ export async function checkRecords<Value>(
     if (keyBytes === undefined || valueBytes === undefined) continue;
     const newer = schema.tooNew(record);
     if (newer !== undefined) throw newer;
-    const verdict = schema.checkReceived(record, copyOf(valueBytes));
+    const verdict = schema.checkReceived(record, ownCopy(valueBytes));
     const error = verdict instanceof Promise ? await verdict : verdict;
     if (error !== undefined && !hasOwnOnInvalid && offset >= repeatsBefore) await schema.dispose(record, error);
   }
@@ -101,7 +102,7 @@ function rowOf<Value>(
     value =
       schema !== undefined
         ? record.value
-        : serializer.deserialize(mayKeepBytes(serializer, valueBytes) ? copyOf(valueBytes) : valueBytes);
+        : serializer.deserialize(mayKeepBytes(serializer, valueBytes) ? ownCopy(valueBytes) : valueBytes);
   } catch (cause) {
     onInvalid(unreadableValue(record, cause), record);
     return undefined;

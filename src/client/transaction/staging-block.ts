@@ -1,5 +1,6 @@
 import { assert } from "../../base/assert.js";
 import { KIB } from "../../base/limits.js";
+import { ownBuffer } from "../../base/own-buffer.js";
 
 export const STAGING_BLOCK_BYTES = 64 * KIB;
 
@@ -18,7 +19,7 @@ const spare: WeakRef<StagingBlock>[] = [];
  * @internal
  */
 export class StagingBlock {
-  readonly memory = Buffer.allocUnsafeSlow(STAGING_BLOCK_BYTES);
+  readonly memory = ownBuffer(STAGING_BLOCK_BYTES);
   /** The position after the last value. */
   end = 0;
   #values = 0;

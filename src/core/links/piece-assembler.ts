@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.js";
+import { ownBuffer } from "../../base/own-buffer.js";
 import { MalformedError } from "../../wire/protobuf/proto-reader.js";
 import type { Piece } from "./peer-message-codec.js";
 
@@ -21,7 +22,7 @@ export class PieceAssembler {
       const limit = limits.largeMessageBytes;
       if (messageBytes < 1 || messageBytes > limit)
         throw new MalformedError(`a message in pieces has ${messageBytes} bytes; it must have 1 to ${limit}`);
-      this.#message = Buffer.allocUnsafeSlow(messageBytes);
+      this.#message = ownBuffer(messageBytes);
       this.#bytes = 0;
     }
     const message = this.#message;

@@ -2,8 +2,10 @@
  * Lets a socket read the body of an answer straight into the caller's memory. `node:http` would pass it through two new
  * buffers for every 64 KiB, at five times the CPU time. It still keeps the connections, and parses and checks the head.
  */
+
 import type { OnReadOpts, Socket } from "node:net";
 import { KIB } from "../../base/limits.js";
+import { ownBuffer } from "../../base/own-buffer.js";
 
 const HEAD_END = "\r\n\r\n";
 /** The limit of Node's parser. */
@@ -11,7 +13,7 @@ const HEAD_BYTES_MAX = 16 * KIB;
 const CONTENT_LENGTH = /\r\ncontent-length: *(\d{1,10}) *(?=\r\n)/i;
 
 /** All sockets share this memory, because the bytes of each read are copied at once. */
-const SCRATCH = Buffer.allocUnsafeSlow(64 * KIB);
+const SCRATCH = ownBuffer(64 * KIB);
 const expected = new WeakMap<Socket, DirectBody>();
 
 /**

@@ -2,6 +2,7 @@ import fs from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import type { QuireError } from "../../base/errors.js";
+import { ownBuffer } from "../../base/own-buffer.js";
 import { systemRandom } from "../../base/system-ports.js";
 import { type ByteRange, checkedKey, listAll, type Store, type StoredFile } from "./store.js";
 import { BACKUP_USE, type StoreUse, storeError, storeFull } from "./store-use.js";
@@ -91,8 +92,7 @@ async function readRange(file: string, range: ByteRange | undefined, into: Buffe
   const handle = await fs.open(file, "r");
   try {
     const { from, to } = range ?? { from: 0, to: (await handle.stat()).size };
-    const content =
-      into !== undefined && to - from <= into.length ? into.subarray(0, to - from) : Buffer.allocUnsafeSlow(to - from);
+    const content = into !== undefined && to - from <= into.length ? into.subarray(0, to - from) : ownBuffer(to - from);
     for (let bytes = 0; ;) {
       const { bytesRead } = await handle.read(content, bytes, content.length - bytes, from + bytes);
       bytes += bytesRead;

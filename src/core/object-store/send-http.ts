@@ -1,5 +1,6 @@
 import http, { type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import https from "node:https";
+import { ownBuffer } from "../../base/own-buffer.js";
 import { systemClock } from "../../base/system-ports.js";
 import { DirectBody, directReads } from "./direct-body.js";
 import { NoAnswer } from "./store-use.js";
@@ -64,7 +65,7 @@ function bodyOf(response: IncomingMessage, into: Buffer | undefined): Promise<Bu
   return new Promise((resolve, reject) => {
     const announced = Number(response.headers["content-length"]);
     const given = into !== undefined && announced <= into.length ? into : undefined;
-    const whole = given ?? (announced <= BODY_BYTES_MAX ? Buffer.allocUnsafeSlow(announced) : undefined);
+    const whole = given ?? (announced <= BODY_BYTES_MAX ? ownBuffer(announced) : undefined);
     const chunks: Buffer[] = [];
     let bytes = 0;
     response.on("data", (chunk: Buffer) => {

@@ -1,7 +1,9 @@
 /** The headers by which a service refuses a damaged upload. Object Lock requires one of them. */
+
 import { createHash, getFips } from "node:crypto";
 import { crc32 } from "../../base/algorithms/crc32.js";
 import { KIB, MIB } from "../../base/limits.js";
+import { zeroedBuffer } from "../../base/own-buffer.js";
 import { systemClock } from "../../base/system-ports.js";
 import type { HttpAnswer } from "./send-http.js";
 
@@ -68,7 +70,7 @@ async function crcOf(content: Buffer): Promise<string> {
   await forEachSlice(content, (slice) => {
     crc = crc32(slice, crc);
   });
-  const bytes = Buffer.alloc(4);
+  const bytes = zeroedBuffer(4);
   bytes.writeUInt32BE(crc);
   return bytes.toString("base64");
 }

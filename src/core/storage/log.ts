@@ -6,6 +6,7 @@
 import { QuireError } from "../../base/errors.js";
 import type { LogIndex, Offset, Term } from "../../base/ids.js";
 import { KIB } from "../../base/limits.js";
+import { ownBuffer } from "../../base/own-buffer.js";
 import type { Moment } from "../../base/ports.js";
 import type { Frame } from "../../base/records/frame.js";
 import type { Doubt, LogPosition, TermRun } from "../consensus/types.js";
@@ -165,7 +166,7 @@ export type ReadDetail = "whole" | "outline";
 export const READ_SLACK_BYTES = 32 * KIB;
 
 /** Returns memory that is large enough for a `Log.read` with this `bytesMax`. */
-export const memoryForReads = (bytesMax: number): Buffer => Buffer.allocUnsafeSlow(bytesMax + READ_SLACK_BYTES);
+export const memoryForReads = (bytesMax: number): Buffer => ownBuffer(bytesMax + READ_SLACK_BYTES);
 
 export interface SegmentInfo {
   readonly last: LogPosition;

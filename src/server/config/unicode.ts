@@ -3,11 +3,11 @@ export type Unicode = "utf-8" | "utf-16le" | "utf-16be" | "utf-32le" | "utf-32be
 
 /** The byte-order marks. Longer marks come first, because the mark of UTF-32LE begins with the mark of UTF-16LE. */
 const MARKS: readonly (readonly [encoding: Unicode, mark: Buffer])[] = [
-  ["utf-32le", Buffer.of(0xff, 0xfe, 0, 0)],
-  ["utf-32be", Buffer.of(0, 0, 0xfe, 0xff)],
-  ["utf-8", Buffer.of(0xef, 0xbb, 0xbf)],
-  ["utf-16le", Buffer.of(0xff, 0xfe)],
-  ["utf-16be", Buffer.of(0xfe, 0xff)],
+  ["utf-32le", Buffer.from([0xff, 0xfe, 0, 0])],
+  ["utf-32be", Buffer.from([0, 0, 0xfe, 0xff])],
+  ["utf-8", Buffer.from([0xef, 0xbb, 0xbf])],
+  ["utf-16le", Buffer.from([0xff, 0xfe])],
+  ["utf-16be", Buffer.from([0xfe, 0xff])],
 ];
 const SAMPLE_BYTES_MAX = 64 * 1024;
 

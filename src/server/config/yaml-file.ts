@@ -2,9 +2,11 @@
  * Reads the YAML of settings files and profiles within limits. The parser recurses for each level, and compares each
  * key with all earlier ones.
  */
+
 import { closeSync, openSync, readSync } from "node:fs";
 import { type Document, type DocumentOptions, Lexer, type ParseOptions, Parser, parseDocument, visit } from "yaml";
 import { KIB } from "../../base/limits.js";
+import { zeroedBuffer } from "../../base/own-buffer.js";
 import { formatBytes } from "../../base/text/exact-units.js";
 
 const FILE_BYTES_MAX = 256 * KIB;
@@ -19,7 +21,7 @@ export class YamlLimitError extends Error {}
  * @throws YamlLimitError, or the error of the file system
  */
 export function readSmallFile(path: string, bytesMax = FILE_BYTES_MAX): Buffer {
-  const bytes = Buffer.alloc(bytesMax + 1);
+  const bytes = zeroedBuffer(bytesMax + 1);
   const descriptor = openSync(path, "r");
   try {
     for (let length = 0; length < bytes.length;) {

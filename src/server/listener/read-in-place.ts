@@ -6,15 +6,17 @@
  * therefore sets the private fields of that option. A socket without them keeps the ordinary path, like one with TLS.
  * `test/server/listener/read-in-place.test.ts` fails if a release of Node no longer has them.
  */
+
 import { Socket } from "node:net";
 import { KIB } from "../../base/limits.js";
+import { ownBuffer } from "../../base/own-buffer.js";
 import type { RequestReader } from "./request-reader.js";
 import type { ByteSocket } from "./socket-port.js";
 
 /** A connection changes to this path when a request lacks this many bytes. There is no way back. */
 const MISSING_BYTES_MIN = 64 * KIB;
 /** Takes the bytes between large requests. All sockets share it, because each read is copied out at once. */
-const shared = Buffer.allocUnsafeSlow(16 * KIB);
+const shared = ownBuffer(16 * KIB);
 
 type Room = Pick<RequestReader, "room">;
 

@@ -1,4 +1,5 @@
 import { crc32 } from "node:zlib";
+import { zeroedBuffer } from "../../base/own-buffer.js";
 import type { FileSystemSpace, Files, OpenFile, OpenMode } from "../../core/storage/files.js";
 import { type DiskImage, type Fault, failure } from "./disk-image.js";
 import type { Below, Inode } from "./inode.js";
@@ -83,7 +84,7 @@ export abstract class ImageFiles implements Files {
   }
 
   readSync(path: string, position: number, bytes: number): Buffer {
-    const into = Buffer.alloc(bytes);
+    const into = zeroedBuffer(bytes);
     return into.subarray(0, readable(this.image.existingFile(path), path).read(into, position));
   }
 

@@ -1,3 +1,4 @@
+import { zeroedBuffer } from "../../base/own-buffer.js";
 import { PagedBytes } from "./paged-bytes.js";
 
 /** The changes that one sync writes. */
@@ -116,7 +117,7 @@ export class Inode {
 
   /** The contents of the sector on the platter before this sync. */
   before(layer: Layer, sector: number): Buffer {
-    return layer.former.get(sector) ?? Buffer.alloc(this.sectorBytes);
+    return layer.former.get(sector) ?? zeroedBuffer(this.sectorBytes);
   }
 
   /** A copy of the sector in memory, with zeros after the end of the file. */
@@ -243,7 +244,7 @@ export class Inode {
     yield* layer.former;
     const first = this.#sectorsIn(layer.base);
     if (first * this.sectorBytes >= end) return;
-    const nothing = Buffer.alloc(this.sectorBytes);
+    const nothing = zeroedBuffer(this.sectorBytes);
     for (let sector = first; sector * this.sectorBytes < end; sector++) yield [sector, nothing];
   }
 

@@ -1,3 +1,5 @@
+import { zeroedBuffer } from "../../base/own-buffer.js";
+
 const PAGE_BYTES = 64 * 1024;
 const FIRST_BYTES = 512;
 
@@ -69,7 +71,7 @@ export class PagedBytes {
       : number > 0
         ? PAGE_BYTES
         : Math.min(PAGE_BYTES, Math.max(FIRST_BYTES, 2 * end));
-    const own = Buffer.alloc(bytes);
+    const own = zeroedBuffer(bytes);
     page?.copy(own);
     this.#pages[number] = own;
     this.#isOwn[number] = true;

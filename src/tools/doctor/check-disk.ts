@@ -1,7 +1,9 @@
 /** Checks the file system of the data folder, and the limit of open files. */
+
 import { constants, type FileHandle, open, readFile, realpath } from "node:fs/promises";
 import { resolve } from "node:path";
 import { KIB } from "../../base/limits.js";
+import { ownBuffer } from "../../base/own-buffer.js";
 import { systemClock } from "../../base/system-ports.js";
 import { formatBytes, formatCount, formatDuration } from "../../base/text/format.js";
 import { nodeFiles } from "../../core/storage/disk/node-files.js";
@@ -119,7 +121,7 @@ async function measureSync(folder: string): Promise<number | undefined> {
     const timesMs: number[] = [];
     while (timesMs.length < SYNCS) {
       const startMs = systemClock.monotonicMs();
-      await file.write(Buffer.alloc(4 * KIB, 1));
+      await file.write(ownBuffer(4 * KIB).fill(1));
       await file.datasync();
       timesMs.push(systemClock.monotonicMs() - startMs);
     }

@@ -1,4 +1,5 @@
 import { basename, dirname, resolve } from "node:path";
+import { zeroedBuffer } from "../../base/own-buffer.js";
 import {
   type FileSystemSpace,
   type Files,
@@ -142,7 +143,7 @@ export class OverlayFiles implements Files {
     const wanted = Math.min(bytes, file.sourceBytes - position);
     const real =
       wanted > 0
-        ? await withFile(this.#real, file.source, "read", (open) => readFully(open, Buffer.alloc(wanted), position))
+        ? await withFile(this.#real, file.source, "read", (open) => readFully(open, zeroedBuffer(wanted), position))
         : Buffer.alloc(0);
     return withWrites(file, real, position, bytes);
   }
@@ -150,7 +151,7 @@ export class OverlayFiles implements Files {
 
 /** Returns up to `length` bytes of a file from `position` on. `real` has the bytes of the real file from there. */
 function withWrites({ size, writes }: ChangedFile, real: Buffer, position: number, length: number): Buffer {
-  const result = Buffer.alloc(Math.max(0, Math.min(length, size - position)));
+  const result = zeroedBuffer(Math.max(0, Math.min(length, size - position)));
   real.copy(result);
   for (const write of writes) {
     const at = write.position - position;

@@ -5,8 +5,10 @@
  *
  * Records are written into one growing buffer and read with a cursor, without an object for each record.
  */
+
 import { QuireError } from "../../base/errors.js";
 import { KIB, limits } from "../../base/limits.js";
+import { ownBuffer } from "../../base/own-buffer.js";
 import { shortTextBytes, writeShortText } from "../../base/text/short-text.js";
 import type { Header } from "../messages/messages.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
@@ -62,7 +64,7 @@ export class RecordsEncoder {
    * @param usualBytes the usual maximum size of a body. The buffer grows beyond this size only for a larger body
    */
   constructor(bytes = INITIAL_BYTES, usualBytes = 0) {
-    this.#buffer = Buffer.allocUnsafeSlow(bytes);
+    this.#buffer = ownBuffer(bytes);
     this.#usualBytes = usualBytes;
   }
 
@@ -85,7 +87,7 @@ export class RecordsEncoder {
   /** Begins a new body in the same buffer, unless that is very large. */
   clear(): void {
     this.#length = 0;
-    if (this.#buffer.length > KEPT_BYTES_MAX) this.#buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES);
+    if (this.#buffer.length > KEPT_BYTES_MAX) this.#buffer = ownBuffer(INITIAL_BYTES);
   }
 
   /** Appends one record and returns its encoded size in bytes. */
@@ -129,7 +131,7 @@ export class RecordsEncoder {
     const isCopied = this.isRoomy;
     this.clear();
     if (isCopied) return Buffer.from(body);
-    this.#buffer = Buffer.allocUnsafeSlow(this.#buffer.length);
+    this.#buffer = ownBuffer(this.#buffer.length);
     return body;
   }
 
@@ -160,7 +162,7 @@ export class RecordsEncoder {
   #grow(needed: number): void {
     const doubled = this.#buffer.length * 2;
     const isUsual = needed <= this.#usualBytes && this.#usualBytes < doubled;
-    const larger = Buffer.allocUnsafeSlow(isUsual ? this.#usualBytes : Math.max(needed, doubled));
+    const larger = ownBuffer(isUsual ? this.#usualBytes : Math.max(needed, doubled));
     larger.set(this.#buffer.subarray(0, this.#length));
     this.#buffer = larger;
   }

@@ -3,7 +3,9 @@
  * main thread for some milliseconds for each MiB. It neither writes nor verifies the optional checksums of a frame,
  * because batches have their own.
  */
+
 import { KIB } from "../../base/limits.js";
+import { zeroedBuffer } from "../../base/own-buffer.js";
 import { LZ4_UNCOMPRESSED, lz4FrameBytes, visitLz4Blocks } from "./lz4-frame.js";
 
 /** The magic, the flags for independent blocks of 64 KiB, and the checksum of these flags. */
@@ -81,7 +83,7 @@ export function uncompressLz4(frame: Buffer, bytesMax: number): Buffer {
   const bytes = lz4FrameBytes(frame, 0);
   if (bytes === undefined) throw new Error("not a whole LZ4 frame");
   if (bytes > bytesMax) throw new RangeError(`contains more than ${bytesMax} bytes`);
-  const output = Buffer.alloc(bytes);
+  const output = zeroedBuffer(bytes);
   let written = 0;
   visitLz4Blocks(frame, (from, to, isCompressed) => {
     written = isCompressed

@@ -1,6 +1,7 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, constants, type IncomingHttpHeaders } from "node:http2";
 import { Duplex } from "node:stream";
 import { GrpcStatus } from "../../base/errors.js";
+import { zeroedBuffer } from "../../base/own-buffer.js";
 import type { Timer } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
 import { PREFIX_BYTES } from "../channel-options.js";
@@ -61,7 +62,7 @@ export class Http2Call extends Duplex {
   /** Ignores the errors of writes, because the status of the call reports them. */
   override _write(request: unknown, _encoding: string, done: () => void): void {
     const body = this.#plan.serialize(request);
-    const message = Buffer.concat([Buffer.alloc(PREFIX_BYTES), body]);
+    const message = Buffer.concat([zeroedBuffer(PREFIX_BYTES), body]);
     message.writeUInt32BE(body.length, 1);
     void this.#opened.then((stream) => (stream?.writable === true ? stream.write(message, () => done()) : done()));
   }

@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
+import { ownBuffer } from "../../base/own-buffer.js";
 import { writeVarint } from "../protobuf/proto-writer.js";
 
 /** Up to this length, a loop is faster than a call to the native copy. */
@@ -11,7 +12,7 @@ export class GrowingBytes {
   length = 0;
 
   constructor(expectedBytes: number) {
-    this.#buffer = Buffer.allocUnsafeSlow(Math.min(expectedBytes, limits.uncompressedBytes));
+    this.#buffer = ownBuffer(Math.min(expectedBytes, limits.uncompressedBytes));
   }
 
   get written(): Buffer {
@@ -28,7 +29,7 @@ export class GrowingBytes {
         `the converted records have more than ${limits.uncompressedBytes} bytes, which is the limit`,
       );
     }
-    const larger = Buffer.allocUnsafeSlow(Math.min(Math.ceil(needed * 1.5), limits.uncompressedBytes));
+    const larger = ownBuffer(Math.min(Math.ceil(needed * 1.5), limits.uncompressedBytes));
     larger.set(this.written);
     this.#buffer = larger;
   }

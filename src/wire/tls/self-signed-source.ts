@@ -46,8 +46,8 @@ function createMaterial(): TlsMaterial {
     der(Tag.shortTime, Buffer.from("700101000000Z")),
     der(Tag.time, Buffer.from("99991231235959Z")),
   );
-  const version3 = der(Tag.version, der(Tag.integer, Buffer.of(2)));
-  const serial = der(Tag.integer, Buffer.of(1));
+  const version3 = der(Tag.version, der(Tag.integer, Buffer.from([2])));
+  const serial = der(Tag.integer, Buffer.from([1]));
   const signed = sequence(
     version3,
     serial,
@@ -58,7 +58,7 @@ function createMaterial(): TlsMaterial {
     publicKey.export({ type: "spki", format: "der" }),
   );
   const certificate = new X509Certificate(
-    sequence(signed, algorithm, der(Tag.bits, Buffer.of(0), sign("sha256", signed, privateKey))),
+    sequence(signed, algorithm, der(Tag.bits, Buffer.from([0]), sign("sha256", signed, privateKey))),
   );
   return {
     cert: certificate.toString(),
@@ -75,5 +75,5 @@ function der(tag: number, ...parts: Buffer[]): Buffer {
   const content = Buffer.concat(parts);
   const { length } = content;
   const digits = length < 0x100 ? [length] : [length >> 8, length & 0xff];
-  return Buffer.concat([Buffer.of(tag, ...(length < 0x80 ? [] : [0x80 + digits.length]), ...digits), content]);
+  return Buffer.concat([Buffer.from([tag, ...(length < 0x80 ? [] : [0x80 + digits.length]), ...digits]), content]);
 }

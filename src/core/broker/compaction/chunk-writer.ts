@@ -1,5 +1,6 @@
 import { QuireError } from "../../../base/errors.js";
 import { KIB, MIB } from "../../../base/limits.js";
+import { ownBuffer } from "../../../base/own-buffer.js";
 import type { Moment } from "../../../base/ports.js";
 import { Compression } from "../../../base/records/record-batch.js";
 import type { RecordCodec } from "../formats/record-codec.js";
@@ -61,7 +62,7 @@ export class ChunkWriter {
   readonly #options: ChunkWriterOptions;
   #draft = new Draft();
   /** The bodies are copied, because slices would keep all the removed records between them in memory. */
-  #bodies = Buffer.allocUnsafeSlow(16 * KIB);
+  #bodies = ownBuffer(16 * KIB);
   #from: number;
   #wholeTo: number;
 

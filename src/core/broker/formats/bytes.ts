@@ -146,14 +146,6 @@ export class ByteReader {
   }
 }
 
-/** Joins buffers in memory of their own. A small buffer from Node's pool would keep the whole pool alive. */
-export function ownCopy(...parts: readonly Buffer[]): Buffer {
-  const copy = Buffer.allocUnsafeSlow(parts.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const part of parts) at += part.copy(copy, at);
-  return copy;
-}
-
 /** Returns each number minus the one before it. Sorted offsets then take one or two characters each in JSON. */
 export function toDifferences(values: readonly number[]): number[] {
   const differences = values.slice();

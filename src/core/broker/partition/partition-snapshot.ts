@@ -27,7 +27,7 @@ export function encodeSnapshot(
   version: SnapshotVersion,
   sections: readonly SnapshotSection<Buffer | Buffer[]>[],
 ): Buffer {
-  const pieces: Buffer[] = [Buffer.of(version)];
+  const pieces: Buffer[] = [Buffer.from([version])];
   for (const section of sections) {
     const head = Buffer.allocUnsafe(HEAD_BYTES[version]);
     if (version === 1) {

@@ -1,5 +1,6 @@
 import { assert } from "../../../base/assert.js";
 import { KIB } from "../../../base/limits.js";
+import { ownBuffer } from "../../../base/own-buffer.js";
 import type { Frame } from "../../../base/records/frame.js";
 import { type FrameHeader, frameBytes, writeFrame } from "../../../base/records/frame-codec.js";
 import type { ReadDetail } from "../log.js";
@@ -45,7 +46,7 @@ export class TailBlocks {
     const number = Math.floor(position / BLOCK_BYTES);
     let block = this.#blocks.get(number);
     if (block === undefined) {
-      block = { memory: this.#spare.pop() ?? Buffer.allocUnsafeSlow(BLOCK_BYTES), frames: 0 };
+      block = { memory: this.#spare.pop() ?? ownBuffer(BLOCK_BYTES), frames: 0 };
       this.#blocks.set(number, block);
     }
     writeFrame(block.memory, position % BLOCK_BYTES, frame);

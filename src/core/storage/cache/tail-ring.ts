@@ -1,4 +1,5 @@
 import { assert } from "../../../base/assert.js";
+import { ownBuffer } from "../../../base/own-buffer.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import type { Frame } from "../../../base/records/frame.js";
 import { type FrameHeader, frameBytes, writeFrame, writeFrameOutline } from "../../../base/records/frame-codec.js";
@@ -44,7 +45,7 @@ export class TailRing {
     const isOmitted = detail === "outline" && frame.kind === EntryKind.records;
     const bytes = frameBytes(frame) - (isOmitted ? frame.body.length : 0);
     if (bytes > this.bytes) return undefined;
-    this.#memory ??= Buffer.allocUnsafeSlow(this.bytes);
+    this.#memory ??= ownBuffer(this.bytes);
     const left = this.bytes - (this.#head % this.bytes);
     if (bytes > left) this.#head += left;
     const position = this.#head;

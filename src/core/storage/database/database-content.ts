@@ -1,10 +1,11 @@
 import { crc32 } from "../../../base/algorithms/crc32.js";
 import { KIB } from "../../../base/limits.js";
+import { zeroedBuffer } from "../../../base/own-buffer.js";
 
 const CHECKSUM_BYTES = 4;
 /** The sizes of smaller values are not worth their memory. */
 const LARGE_BYTES_MIN = 64 * KIB;
-const NO_CHECKSUM = Buffer.alloc(CHECKSUM_BYTES);
+const NO_CHECKSUM = zeroedBuffer(CHECKSUM_BYTES);
 
 /** Joins the parts of a value into its stored form: the CRC-32 of its bytes, then the bytes. */
 export function encodeValue(...parts: readonly Buffer[]): Buffer {

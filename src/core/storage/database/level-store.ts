@@ -1,5 +1,6 @@
 import { QuireError } from "../../../base/errors.js";
 import { type LogIndex, type ReplicaSetId, term } from "../../../base/ids.js";
+import { zeroedBuffer } from "../../../base/own-buffer.js";
 import type { HardState } from "../../consensus/types.js";
 import type {
   PageChange,
@@ -223,7 +224,7 @@ const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
 
 function encodeSnapshot({ state, ...header }: Snapshot): Buffer[] {
   const head = json(header);
-  const length = Buffer.alloc(4);
+  const length = zeroedBuffer(4);
   length.writeUInt32LE(head.length);
   return [length, head, state];
 }

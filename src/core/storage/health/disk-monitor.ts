@@ -1,5 +1,6 @@
 import type { DiskHealth } from "../../../base/cluster/disk-health.js";
 import { KIB, MIB } from "../../../base/limits.js";
+import { zeroedBuffer } from "../../../base/own-buffer.js";
 import type { Clock, Timer } from "../../../base/ports.js";
 import type { DiskSpace } from "../disk-space.js";
 import { type Files, writeFile } from "../files.js";
@@ -175,7 +176,7 @@ export class DiskMonitor {
     const failureBefore = this.#failure;
     const looking = space.look();
     try {
-      await writeFile(this.#files, path, Buffer.alloc(PROBE_BYTES), { sync: true });
+      await writeFile(this.#files, path, zeroedBuffer(PROBE_BYTES), { sync: true });
       await this.#files.remove(path);
     } catch (error) {
       // An error such as EMFILE leaves the disk healthy, and no later probe would then clear the time.

@@ -46,6 +46,7 @@ import {
   replicaId,
   replicaSetId,
 } from "../../../base/ids.js";
+import { zeroedBuffer } from "../../../base/own-buffer.js";
 import type { Frame } from "../../../base/records/frame.js";
 import { contentAt, frameOf, isContentIntact, readFrameHeader, writeFrame } from "../../../base/records/frame-codec.js";
 import type { ReplicaRecord } from "../replica-store.js";
@@ -87,7 +88,7 @@ export interface JournalFileHeader {
 }
 
 export function encodeFileHeader({ number, follows }: JournalFileHeader): Buffer {
-  const bytes = Buffer.alloc(JOURNAL_HEADER_BYTES);
+  const bytes = zeroedBuffer(JOURNAL_HEADER_BYTES);
   bytes.writeUInt32LE(FILE_MAGIC, 0);
   bytes.writeUInt32LE(VERSION, 4);
   writeInt64(bytes, 8, number);

@@ -1,5 +1,6 @@
 import { QuireError } from "../../../base/errors.js";
 import { limits as bounds, MIB } from "../../../base/limits.js";
+import { ownBuffer } from "../../../base/own-buffer.js";
 import type { Clock, Histogram, Metrics } from "../../../base/ports.js";
 import type { Frame } from "../../../base/records/frame.js";
 import type { BackgroundLane } from "../../../base/scheduler/scheduler.js";
@@ -295,7 +296,7 @@ export class Journal {
   #write(into: JournalFile, group: readonly WaitingAppend[]): void {
     this.#isBusy = true;
     this.#group += 1;
-    this.#stage ??= Buffer.allocUnsafeSlow(GROUP_BYTES_MAX);
+    this.#stage ??= ownBuffer(GROUP_BYTES_MAX);
     const parts = group.map(
       ({ log: { record }, frames }): JournalPart => ({
         replicaSetId: record.replicaSetId,

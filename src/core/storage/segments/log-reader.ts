@@ -2,6 +2,7 @@ import type { Slots } from "../../../base/algorithms/slots.js";
 import { QuireError } from "../../../base/errors.js";
 import { indexPlus, type LogIndex } from "../../../base/ids.js";
 import { KIB, MIB } from "../../../base/limits.js";
+import { ownBuffer } from "../../../base/own-buffer.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
 import {
@@ -204,7 +205,7 @@ async function readFrames(
     if (slots !== undefined) await slots.acquire();
     let chunk: Buffer;
     try {
-      if ((!isOutline && found.length > 0) || memory.length < bytes) memory = Buffer.allocUnsafeSlow(bytes);
+      if ((!isOutline && found.length > 0) || memory.length < bytes) memory = ownBuffer(bytes);
       chunk = await readFully(file, memory.subarray(0, bytes), position, isReadOnce && !isOutline);
     } finally {
       slots?.release();

@@ -2,6 +2,7 @@ import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import type { LogIndex } from "../../../base/ids.js";
 import { KIB } from "../../../base/limits.js";
+import { zeroedBuffer } from "../../../base/own-buffer.js";
 import type { FrameHeader } from "../../../base/records/frame-codec.js";
 import type { Doubt } from "../../consensus/types.js";
 import { type Files, type OpenFile, readFully, withFile } from "../files.js";
@@ -32,7 +33,7 @@ async function readSegmentHeader(
   first: LogIndex,
 ): Promise<{ start: SegmentStart; group: number } | undefined> {
   return withFile(files, `${folder}/${segmentName(first)}`, "read", async (file) => {
-    const header = decodeSegmentHeader(await readFully(file, Buffer.alloc(SEGMENT_HEADER_BYTES), 0));
+    const header = decodeSegmentHeader(await readFully(file, zeroedBuffer(SEGMENT_HEADER_BYTES), 0));
     if (header === "newer") throw newerRelease(folder);
     return header?.start.first === first ? header : undefined;
   });

@@ -1,6 +1,7 @@
 /** Reads segments during recovery, when a file may contain bytes that are not frames. */
 
 import { MIB } from "../../../base/limits.js";
+import { ownBuffer } from "../../../base/own-buffer.js";
 import {
   contentAt,
   FRAME_HEADER_BYTES_MAX,
@@ -22,7 +23,7 @@ class ChunkMemory {
 
   /** Returns a buffer of this size, which may be used until the next call. */
   take(bytes: number): Buffer {
-    if (this.#memory.length < bytes) this.#memory = Buffer.allocUnsafeSlow(bytes);
+    if (this.#memory.length < bytes) this.#memory = ownBuffer(bytes);
     return this.#memory.subarray(0, bytes);
   }
 }

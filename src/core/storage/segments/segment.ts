@@ -14,9 +14,11 @@
  * | 48 | 12 | 0, reserved |
  * | 60 | 4 | CRC-32 of bytes 0 to 59 |
  */
+
 import { crc32 } from "../../../base/algorithms/crc32.js";
 import { QuireError } from "../../../base/errors.js";
 import { type LogIndex, logIndex, type Offset, offset, type Term, term } from "../../../base/ids.js";
+import { zeroedBuffer } from "../../../base/own-buffer.js";
 import { OffsetIndex } from "./offset-index.js";
 
 export const SEGMENT_HEADER_BYTES = 64;
@@ -112,7 +114,7 @@ export function strayIndexesOf(names: readonly string[]): string[] {
 }
 
 export function encodeSegmentHeader(start: SegmentStart, group: number): Buffer {
-  const bytes = Buffer.alloc(SEGMENT_HEADER_BYTES);
+  const bytes = zeroedBuffer(SEGMENT_HEADER_BYTES);
   bytes.writeUInt32LE(MAGIC, 0);
   bytes.writeUInt32LE(VERSION, 4);
   const numbers = [start.first, start.previousTerm, start.baseOffset, start.createdMs, group];

@@ -3,8 +3,10 @@
  * little-endian) and the length of its name (1 byte). Segments sort before the checkpoint, so an append changes only
  * the last pages of the image. The database has the checksums.
  */
+
 import { assert } from "../../../base/assert.js";
 import { KIB } from "../../../base/limits.js";
+import { ownBuffer } from "../../../base/own-buffer.js";
 import type { PageChange } from "../replica-store.js";
 
 /** An append rewrites half a page on average, and the database keeps about 100 bytes in memory for each page. */
@@ -16,7 +18,7 @@ type NamedBytes = readonly [name: string, bytes: Buffer];
 /** The image has its own memory, because a slice of Node's pool would keep the whole pool for as long as the log. */
 export function encodeImage(files: readonly NamedBytes[]): Buffer {
   const size = files.reduce((sum, [name, bytes]) => sum + bytes.length + name.length + TRAILER_BYTES, 0);
-  const image = Buffer.allocUnsafeSlow(size);
+  const image = ownBuffer(size);
   let at = 0;
   for (const [name, bytes] of files.toSorted(([a], [b]) => (a < b ? -1 : 1))) {
     at += bytes.copy(image, at);
@@ -41,7 +43,7 @@ export function decodeImage(image: Buffer): NamedBytes[] {
 }
 
 export function imageOfPages(pages: readonly Buffer[]): Buffer {
-  const image = Buffer.allocUnsafeSlow(pages.reduce((sum, page) => sum + page.length, 0));
+  const image = ownBuffer(pages.reduce((sum, page) => sum + page.length, 0));
   let at = 0;
   for (const page of pages) at += page.copy(image, at);
   return image;

@@ -1,4 +1,5 @@
 /** Declarations in JSON, for the cluster metadata and for messages between brokers. */
+import { ownCopy } from "../../../base/own-buffer.js";
 import type { FieldTable } from "./field-table.js";
 import { encodeTable, readTable } from "./table-codec.js";
 
@@ -21,6 +22,6 @@ export function unpack<Fields extends { readonly arguments: string }>(
 ): Omit<Fields, "arguments"> & WithArguments {
   if (packed.arguments === "") return { ...packed, arguments: NO_ARGUMENTS };
   // A table lives long and shares the memory of its bytes, which therefore must not come from Node's pool.
-  const bytes = Buffer.alloc(Buffer.byteLength(packed.arguments, "base64"), packed.arguments, "base64");
+  const bytes = ownCopy(Buffer.from(packed.arguments, "base64"));
   return { ...packed, arguments: readTable(bytes) };
 }

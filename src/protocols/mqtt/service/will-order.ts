@@ -41,7 +41,7 @@ const NEWCOMERS_PER_SEARCH = 500;
 export function deviceOf(user: string, { name, retain, payload }: Message, sinceMs: number): Device {
   const state = Buffer.from(JSON.stringify([user, name, retain]));
   const keyOf = (...parts: Buffer[]): string => hash("sha256", Buffer.concat(parts), "base64").slice(0, 22);
-  return { key: keyOf(state, Buffer.of(0), payload), ...(retain && { stateKey: keyOf(state) }), sinceMs };
+  return { key: keyOf(state, Buffer.from([0]), payload), ...(retain && { stateKey: keyOf(state) }), sinceMs };
 }
 
 /**

@@ -1,4 +1,5 @@
 import { assert } from "../../../base/assert.js";
+import { zeroedBuffer } from "../../../base/own-buffer.js";
 import { jsonEvents, seededNumbers } from "./json-events.js";
 
 /**
@@ -33,7 +34,7 @@ const WORDS = [
 
 /** Returns text that looks like JSON and is the same in every run. */
 function textPool(bytes: number): Buffer {
-  const pool = Buffer.alloc(bytes);
+  const pool = zeroedBuffer(bytes);
   const below = seededNumbers();
   for (let at = 0; at < bytes;)
     at += pool.write(
@@ -45,7 +46,7 @@ function textPool(bytes: number): Buffer {
 
 /** Returns different JSON events of one size, one after the other. */
 export function jsonPool(recordBytes: number): Buffer {
-  const pool = Buffer.alloc(recordBytes * Math.ceil(JSON_POOL_BYTES / recordBytes));
+  const pool = zeroedBuffer(recordBytes * Math.ceil(JSON_POOL_BYTES / recordBytes));
   const next = jsonEvents();
   for (let at = 0; at < pool.length;) at += pool.write(next(recordBytes), at);
   return pool;

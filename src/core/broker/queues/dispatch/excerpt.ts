@@ -1,3 +1,4 @@
+import { ownBuffer } from "../../../../base/own-buffer.js";
 import { firstPosition } from "../../formats/first-position.js";
 import type { IndexedJob } from "../../formats/job-index.js";
 import type { JobBatch, JobRecords } from "../leader/job-batch.js";
@@ -52,7 +53,7 @@ export class Excerpt implements JobRecords {
     if (positions.some((position) => batch.tenant(position) !== 0))
       this.#tenants = positions.map((position) => batch.tenant(position));
     // A buffer from Node's pool would keep the whole pool alive.
-    this.#body = Buffer.allocUnsafeSlow(positions.reduce((sum, position) => sum + batch.size(position), 0));
+    this.#body = ownBuffer(positions.reduce((sum, position) => sum + batch.size(position), 0));
     let end = 0;
     this.#ends = positions.map((position) => (end += batch.slice(position, position).copy(this.#body, end)));
     for (const [at, position] of positions.entries()) {

@@ -1,7 +1,7 @@
 import { assert } from "../../../../base/assert.js";
 import { QuireError } from "../../../../base/errors.js";
+import { ownCopy } from "../../../../base/own-buffer.js";
 import { endOffsetOf, type Frame } from "../../../../base/records/frame.js";
-import { ownCopy } from "../../formats/bytes.js";
 import { firstPosition } from "../../formats/first-position.js";
 import { decodeJobIndex, type IndexedJob } from "../../formats/job-index.js";
 import { jobIndexOf } from "../../formats/merged-index.js";

@@ -1,3 +1,4 @@
+import { zeroedBuffer } from "../../../../base/own-buffer.js";
 import { firstPosition } from "../../formats/first-position.js";
 
 /**
@@ -28,7 +29,7 @@ export class KeySet {
 
   encode(): string {
     if (this.#hashes === undefined) return "*";
-    const bytes = Buffer.alloc(4 * this.#hashes.length);
+    const bytes = zeroedBuffer(4 * this.#hashes.length);
     this.#hashes.forEach((hash, at) => bytes.writeInt32LE(hash, 4 * at));
     return bytes.toString("base64");
   }

@@ -1,7 +1,7 @@
 import { KIB } from "../../../../base/limits.js";
+import { ownCopy } from "../../../../base/own-buffer.js";
 import { JOB_OUTCOMES, type JobOutcome } from "../../../../base/queues/job-results.js";
 import { type PackedResults, viewOf } from "../../../../base/queues/packed-results.js";
-import { ownCopy } from "../../formats/bytes.js";
 import { firstPosition } from "../../formats/first-position.js";
 
 /**

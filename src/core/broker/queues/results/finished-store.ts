@@ -1,7 +1,8 @@
 import { KIB } from "../../../../base/limits.js";
+import { ownCopy } from "../../../../base/own-buffer.js";
 import type { JobOutcome } from "../../../../base/queues/job-results.js";
 import { PackedResults } from "../../../../base/queues/packed-results.js";
-import { type ByteReader, ownCopy, type PartsWriter } from "../../formats/bytes.js";
+import type { ByteReader, PartsWriter } from "../../formats/bytes.js";
 import type { SettleStep } from "../state/queue-steps.js";
 import { UNTRIED } from "../state/tried-jobs.js";
 import { type FinishedJob, FinishedPage, type IdHashes, type NewFinishedJob, NO_ID } from "./finished-page.js";

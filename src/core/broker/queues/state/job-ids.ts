@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import { type ByteReader, type ByteWriter, ownCopy } from "../../formats/bytes.js";
+import { ownCopy, zeroedBuffer } from "../../../../base/own-buffer.js";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import { firstPosition } from "../../formats/first-position.js";
 
 /** A row has two hashes of 4 bytes, the offset in 6 bytes, and the end of the deduplication in 6 bytes. */
@@ -42,7 +43,7 @@ export class JobIds {
   add(jobId: string, offset: number, uniqueUntilMs: number): void {
     const at = this.#size * ROW_BYTES;
     if (at === this.#rows.length)
-      this.#rows = ownCopy(this.#rows, Buffer.alloc(ROW_BYTES * Math.max(16, this.#size >> 2)));
+      this.#rows = ownCopy(this.#rows, zeroedBuffer(ROW_BYTES * Math.max(16, this.#size >> 2)));
     const [low, high] = hashesOf(jobId);
     this.#rows.writeInt32LE(low, at);
     this.#rows.writeInt32LE(high, at + 4);

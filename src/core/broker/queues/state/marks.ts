@@ -1,5 +1,6 @@
+import { ownCopy } from "../../../../base/own-buffer.js";
 import { demotionIn, type FinePriority, finePriority, priorityIn } from "../../../../base/queues/fine-priority.js";
-import { ByteReader, ByteWriter, ownCopy } from "../../formats/bytes.js";
+import { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import { firstPosition } from "../../formats/first-position.js";
 import { OffsetSet } from "../../formats/offset-set.js";
 

@@ -8,8 +8,10 @@
  * The tenant comes from the record, and not from marks or histories, which would grow for all groups. The record index
  * has the check for every job that names a tenant, because a group may get limits later.
  */
+
 import { murmur2 } from "../../../../base/algorithms/murmur2.js";
 import { queueLimits } from "../../../../base/limits.js";
+import { zeroedBuffer } from "../../../../base/own-buffer.js";
 import { writeShortText } from "../../../../base/text/short-text.js";
 import type { IndexedJob } from "../../formats/job-index.js";
 import { keyHash, type RecordCodec } from "../../formats/record-codec.js";
@@ -34,7 +36,7 @@ export const hashOfTenant = (id: number): number => id | 0;
 export const checkOfTenant = (id: number): number => (id / 2 ** 32) | 0;
 
 /** Holds a name while it is hashed. */
-const nameBytes = Buffer.alloc(queueLimits.nameBytes);
+const nameBytes = zeroedBuffer(queueLimits.nameBytes);
 
 /** Returns the id for a name that `checkJobOptions` has accepted, or 0 for the empty one. */
 export function tenantOfName(name: string): number {

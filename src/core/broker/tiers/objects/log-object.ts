@@ -6,7 +6,9 @@
  * An object is not a segment, because each replica has its own segments, and a slow partition must be uploaded before
  * its segment is complete.
  */
+
 import { crc32 } from "../../../../base/algorithms/crc32.js";
+import { ownBuffer } from "../../../../base/own-buffer.js";
 import { EntryKind } from "../../../../base/records/entry-kind.js";
 import { endOffsetOf, type Frame } from "../../../../base/records/frame.js";
 import { frameBytes, writeFrame } from "../../../../base/records/frame-codec.js";
@@ -95,7 +97,7 @@ export class LogObjectWriter {
 
   #reserve(bytes: number): void {
     if (this.#bytes + bytes <= this.#content.length) return;
-    const larger = Buffer.allocUnsafeSlow(Math.max(this.#bytes + bytes, 2 * this.#content.length));
+    const larger = ownBuffer(Math.max(this.#bytes + bytes, 2 * this.#content.length));
     this.#content.copy(larger, 0, 0, this.#bytes);
     this.#content = larger;
   }

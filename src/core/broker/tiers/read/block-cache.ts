@@ -1,3 +1,4 @@
+import { ownBuffer } from "../../../../base/own-buffer.js";
 import type { Clock } from "../../../../base/ports.js";
 
 /** An extent that was read ahead counts as abandoned after this time. */
@@ -94,7 +95,7 @@ export class BlockCache {
     this.#unreadBytes += capacity;
     this.#grow(extent, capacity);
     const memory = (): Buffer => {
-      extent.memory ??= Buffer.allocUnsafeSlow(capacity);
+      extent.memory ??= ownBuffer(capacity);
       return extent.memory;
     };
     for (const [at, content] of load(memory).entries()) {

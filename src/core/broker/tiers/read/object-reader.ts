@@ -2,6 +2,7 @@ import { Slots, withSlot } from "../../../../base/algorithms/slots.js";
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../../base/errors.js";
 import { MIB } from "../../../../base/limits.js";
+import { ownBuffer } from "../../../../base/own-buffer.js";
 import type { Clock } from "../../../../base/ports.js";
 import type { Frame } from "../../../../base/records/frame.js";
 import { decodeFrames } from "../../../../base/records/frame-codec.js";
@@ -159,9 +160,7 @@ export class ObjectReader {
 
 /** The copies share one buffer, like the frames of a read from disk. */
 function copiesOf(frames: readonly Frame[]): Frame[] {
-  const memory = Buffer.allocUnsafeSlow(
-    sumOf(frames, ({ recordIndex, body }) => (recordIndex?.bytes.length ?? 0) + body.length),
-  );
+  const memory = ownBuffer(sumOf(frames, ({ recordIndex, body }) => (recordIndex?.bytes.length ?? 0) + body.length));
   let end = 0;
   const copyOf = (bytes: Buffer): Buffer => {
     end += bytes.copy(memory, end);

@@ -1,4 +1,5 @@
 import { Slots, withSlot } from "../../../../base/algorithms/slots.js";
+import { ownBuffer } from "../../../../base/own-buffer.js";
 import type { Clock } from "../../../../base/ports.js";
 import type { Lane } from "../../../../base/scheduler/scheduler.js";
 import { tierLimits } from "../tiers-port.js";
@@ -34,7 +35,7 @@ export class Transfers {
       let buffer: Buffer | undefined;
       const result = await work((bytes) => {
         buffer ??= this.#free.pop()?.buffer;
-        if (buffer === undefined || buffer.length < bytes) buffer = Buffer.allocUnsafeSlow(bytes);
+        if (buffer === undefined || buffer.length < bytes) buffer = ownBuffer(bytes);
         return buffer;
       });
       if (buffer !== undefined) this.#free.push({ buffer, sinceMs: this.#clock.monotonicMs() });

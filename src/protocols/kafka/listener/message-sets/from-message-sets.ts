@@ -1,6 +1,7 @@
 import { Slots, withSlot } from "../../../../base/algorithms/slots.js";
 import { QuireError } from "../../../../base/errors.js";
 import { limits } from "../../../../base/limits.js";
+import { zeroedBuffer } from "../../../../base/own-buffer.js";
 import type { Clock } from "../../../../base/ports.js";
 import { KAFKA_MAGIC, KafkaBatchAt, KafkaCompression, NO_TIMESTAMP } from "../../../../base/records/kafka-batch.js";
 import { loadCodec } from "../../../../wire/compression/codecs.js";
@@ -107,7 +108,7 @@ class BatchBuilder {
   }
 
   withHeader(records: Buffer, compression: number): Buffer {
-    return writeBatchHeader(Buffer.concat([Buffer.alloc(KafkaBatchAt.records), records]), {
+    return writeBatchHeader(Buffer.concat([zeroedBuffer(KafkaBatchAt.records), records]), {
       baseOffset: 0,
       offsetSpan: this.#count,
       recordCount: this.#count,

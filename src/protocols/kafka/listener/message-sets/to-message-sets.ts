@@ -1,5 +1,6 @@
 import { crc32 } from "../../../../base/algorithms/crc32.js";
 import { MIB } from "../../../../base/limits.js";
+import { ownBuffer } from "../../../../base/own-buffer.js";
 import type { Clock } from "../../../../base/ports.js";
 import { ConversionCache } from "../../../../base/records/conversion-cache.js";
 import type { Frame } from "../../../../base/records/frame.js";
@@ -79,7 +80,7 @@ export class ToMessageSets {
     const records = await uncompressKafkaRecords(kafkaCompressionOf(batch), batch.subarray(KafkaBatchAt.records));
     // The stated count of a compressed batch is not checked yet.
     const countMax = Math.min(batch.readInt32BE(KafkaBatchAt.recordCount), records.length);
-    const set = Buffer.allocUnsafeSlow(records.length + countMax * emptyMessageBytes(magic));
+    const set = ownBuffer(records.length + countMax * emptyMessageBytes(magic));
     const writeField = (at: number, from: number, to: number): number => {
       const start = set.writeInt32BE(from < 0 ? -1 : to - from, at);
       return from < 0 ? start : start + records.copy(set, start, from, to);

@@ -1,3 +1,4 @@
+import { zeroedBuffer } from "../../../../base/own-buffer.js";
 import { KafkaAttribute, KafkaBatchAt, NO_TIMESTAMP } from "../../../../base/records/kafka-batch.js";
 import { writeBatchHeader } from "../../../../wire/kafka-batches/batch-header.js";
 import type { PartitionData } from "../../protocol/fetch.js";
@@ -6,7 +7,7 @@ import type { PartitionData } from "../../protocol/fetch.js";
  * Its length, no attributes, two deltas of 0, a key of 4 bytes (version 0, abort), a value of 6 bytes (version 0,
  * coordinator epoch 0), no headers.
  */
-const ABORT_RECORD = Buffer.of(32, 0, 0, 0, 8, 0, 0, 0, 0, 12, 0, 0, 0, 0, 0, 0, 0);
+const ABORT_RECORD = Buffer.from([32, 0, 0, 0, 8, 0, 0, 0, 0, 12, 0, 0, 0, 0, 0, 0, 0]);
 /** The Reader of kafka-go (version 10) and kafka-python 2.0.2 (version 4) pass control records to the program. */
 const SKIPS_CONTROL_RECORDS_FROM = 11;
 const OFFSET_SPAN_MAX = 2 ** 31;
@@ -25,7 +26,7 @@ export function gapMarker(
 ): PartitionData["batches"][number] {
   const baseOffset = (fetchVersion >= SKIPS_CONTROL_RECORDS_FROM ? to : from) - 1;
   const leaderEpoch = -1;
-  const bytes = writeBatchHeader(Buffer.concat([Buffer.alloc(KafkaBatchAt.records), ABORT_RECORD]), {
+  const bytes = writeBatchHeader(Buffer.concat([zeroedBuffer(KafkaBatchAt.records), ABORT_RECORD]), {
     baseOffset,
     offsetSpan: Math.min(to - baseOffset, OFFSET_SPAN_MAX),
     recordCount: 1,

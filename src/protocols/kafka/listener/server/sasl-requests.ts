@@ -1,5 +1,6 @@
 import { assert } from "../../../../base/assert.js";
 import { QuireError } from "../../../../base/errors.js";
+import { zeroedBuffer } from "../../../../base/own-buffer.js";
 import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
 import type { SaslLogin, SessionLogin } from "../../../../server/listener/session-login.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
@@ -81,7 +82,7 @@ export class SaslRequests {
 
   async bareToken(token: Buffer): Promise<Reply> {
     const answer = await this.#step(token);
-    const length = Buffer.alloc(LENGTH_BYTES);
+    const length = zeroedBuffer(LENGTH_BYTES);
     length.writeInt32BE(answer.length);
     return { parts: [Buffer.concat([length, answer])] };
   }

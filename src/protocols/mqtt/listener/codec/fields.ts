@@ -17,13 +17,6 @@ export function writeVarint(into: Buffer, value: number, start: number): number 
   return at + 1;
 }
 
-/** Returns a copy outside Node's pool of buffers, for bytes that may stay long. */
-export function ownCopy(bytes: Buffer): Buffer {
-  const copy = Buffer.allocUnsafeSlow(bytes.length);
-  copy.set(bytes);
-  return copy;
-}
-
 /** Reads the fields of one packet. Each method throws MqttRefusal. */
 export class FieldReader {
   readonly #bytes: Buffer;

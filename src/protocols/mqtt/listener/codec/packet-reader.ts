@@ -1,5 +1,6 @@
+import { ownBuffer, ownCopy } from "../../../../base/own-buffer.js";
 import { Code, MqttRefusal, malformed } from "../reason-codes.js";
-import { FieldReader, hex, ownCopy, varintBytes } from "./fields.js";
+import { FieldReader, hex, varintBytes } from "./fields.js";
 import { type ClientPacket, type Dialect, Head, NO_BYTES, type Version } from "./packets.js";
 import { readConnect, readDialect, readPacket } from "./read-packet.js";
 
@@ -38,7 +39,7 @@ export class PacketReader {
     const kept = this.bufferedBytes;
     if (kept === 0) return this.#use(chunk);
     if (this.#end + chunk.length > this.#buffer.length) {
-      const larger = Buffer.allocUnsafeSlow(kept + Math.max(kept, chunk.length));
+      const larger = ownBuffer(kept + Math.max(kept, chunk.length));
       this.#use(larger, this.#buffer.copy(larger, 0, this.#at, this.#end));
     }
     this.#end += chunk.copy(this.#buffer, this.#end);

@@ -6,12 +6,13 @@
  * pass over each payload.
  */
 
+import { ownCopy } from "../../../../base/own-buffer.js";
 import { shown } from "../../../../base/shown.js";
 import { type MessageProperties, NO_PROPERTIES, type Qos } from "../../model/message.js";
 import { filterProblem, isShared, nameProblem } from "../../model/names.js";
 import type { SubscriptionRequest } from "../../model/subscription.js";
 import { Code, MqttRefusal, malformed, protocolError } from "../reason-codes.js";
-import { type FieldReader, hex, ownCopy } from "./fields.js";
+import { type FieldReader, hex } from "./fields.js";
 import {
   type Ack,
   type ClientPacket,

@@ -5,6 +5,7 @@
 
 import { QuireError } from "../../../../base/errors.js";
 import { limits } from "../../../../base/limits.js";
+import { zeroedBuffer } from "../../../../base/own-buffer.js";
 import type { JobOptions } from "../../../../base/queues/job-options.js";
 import { Compression } from "../../../../base/records/record-batch.js";
 import type { LeaderServices } from "../../../../core/broker/leader-services.js";
@@ -23,7 +24,7 @@ import { mqttOf } from "./mqtt-mappings.js";
 
 const CODECS = ["gzip", "lz4", "zstd"] as const;
 /** Every codec shrinks these bytes once it is loaded. */
-const PROBE = Buffer.alloc(256);
+const PROBE = zeroedBuffer(256);
 
 export class MqttSubscribers implements Subscribers {
   readonly #services: Pick<LeaderServices, "view" | "records">;

@@ -1,4 +1,5 @@
-import { ByteReader, ByteWriter, ownCopy } from "../../../../core/broker/formats/bytes.js";
+import { ownCopy } from "../../../../base/own-buffer.js";
+import { ByteReader, ByteWriter } from "../../../../core/broker/formats/bytes.js";
 import { firstPosition } from "../../../../core/broker/formats/first-position.js";
 
 /** A key has one character for each byte of a name in UTF-8, so that keys compare like the stored bytes. */

@@ -2,8 +2,10 @@
  * A frame is its length in four bytes, the form of its header in one, the header's length in three, the header, and the
  * body.
  */
+
 import { isJsonObject } from "../../../../base/is-json-object.js";
 import { KIB, MIB } from "../../../../base/limits.js";
+import { zeroedBuffer } from "../../../../base/own-buffer.js";
 import { formatCount } from "../../../../base/text/format.js";
 import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
 import type { Command, Fields } from "./command.js";
@@ -179,7 +181,7 @@ function binaryHead({ code, opaque, flag, remark = "", fields = {} }: OutgoingFr
   const texts = Object.entries(fields).flatMap(([name, value]) => (value === undefined ? [] : [name, String(value)]));
   // A name has two bytes of length, and its value four.
   const fieldsBytes = texts.reduce((sum, text) => sum + 3 + Buffer.byteLength(text), 0);
-  const head = Buffer.alloc(8 + BINARY_FIXED_BYTES + Buffer.byteLength(remark) + fieldsBytes);
+  const head = zeroedBuffer(8 + BINARY_FIXED_BYTES + Buffer.byteLength(remark) + fieldsBytes);
   head.writeInt16BE(code, 8);
   head.writeInt16BE(VERSION, 11);
   head.writeInt32BE(opaque, 13);

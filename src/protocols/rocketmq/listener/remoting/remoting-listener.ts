@@ -1,6 +1,7 @@
 import { setMaxListeners } from "node:events";
 import { hostOf, portOf } from "../../../../base/address.js";
 import { MIB } from "../../../../base/limits.js";
+import { zeroedBuffer } from "../../../../base/own-buffer.js";
 import type { Listener, ListenerParts, ListenerPort } from "../../../../server/listener/listener.js";
 import { RequestBudget } from "../../../../server/listener/request-budget.js";
 import { stopping } from "../../../../server/listener/socket-server.js";
@@ -61,6 +62,6 @@ function createEdge(
     cursors: new Cursors(parts.routing.clock),
     memberNotices: new MemberNotices(parts.routing),
     startOffsets: new StartOffsets(parts.routing),
-    storeHost: hostBytesOf(parts.address) ?? Buffer.alloc(8),
+    storeHost: hostBytesOf(parts.address) ?? zeroedBuffer(8),
   };
 }

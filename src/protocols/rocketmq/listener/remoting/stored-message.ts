@@ -1,6 +1,8 @@
 /** Writes a record of any protocol in the format in which RocketMQ stores messages, and consumers read them. */
+
 import { crc32 } from "../../../../base/algorithms/crc32.js";
 import { MIB } from "../../../../base/limits.js";
+import { zeroedBuffer } from "../../../../base/own-buffer.js";
 import { RocketmqHeader } from "../headers.js";
 import { keysOf, numberOf, type ReadRecord, readHeaders, TIME_MS_MAX, textOf } from "../record-headers.js";
 import { hostBytesOf } from "./host-bytes.js";
@@ -37,7 +39,7 @@ const BODY_AT = 88;
 const COMMITTED = 8;
 const INT32_MAX = 0x7fff_ffff;
 const EMPTY = Buffer.alloc(0);
-const NO_HOST = Buffer.alloc(8);
+const NO_HOST = zeroedBuffer(8);
 
 /** Returns the message from which `recordOf` makes this record again. It has an id, also if the record has none. */
 export function sentMessageOf(

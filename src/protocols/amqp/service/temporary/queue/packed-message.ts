@@ -2,6 +2,7 @@
  * The form in which a message waits and travels between brokers. Its headers stay encoded, because a parsed table can
  * be fifty times as large.
  */
+import { ownCopy } from "../../../../../base/own-buffer.js";
 import type { AmqpMessage, MessageProperties } from "../../../model/message.js";
 import { encodeTable, readTable } from "../../../model/table-codec.js";
 
@@ -78,9 +79,4 @@ export const detached = ({ envelope, headers, body }: PackedMessage): PackedMess
   body: owned(body),
 });
 
-function owned(bytes: Buffer): Buffer {
-  if (bytes.length === bytes.buffer.byteLength) return bytes;
-  const copy = Buffer.allocUnsafeSlow(bytes.length);
-  copy.set(bytes);
-  return copy;
-}
+const owned = (bytes: Buffer): Buffer => (bytes.length === bytes.buffer.byteLength ? bytes : ownCopy(bytes));

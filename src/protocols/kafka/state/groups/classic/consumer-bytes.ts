@@ -3,6 +3,7 @@
  * of topics. In an assignment, each topic has a list of partitions. Lists have an int32 length, names an int16 length,
  * and all numbers are big-endian.
  */
+import { zeroedBuffer } from "../../../../../base/own-buffer.js";
 import type { TopicPartition } from "../../../../../core/cluster/view.js";
 import type { Opaque } from "./classic-port.js";
 
@@ -33,7 +34,7 @@ export function withoutPartitions(assignment: Opaque, isRemoved: (at: TopicParti
     const topic = from.name();
     const name = bytes.subarray(start, from.at);
     const kept = from.list(() => from.int(4)).filter((partition) => !isRemoved({ topic, partition }));
-    const numbers = Buffer.alloc(4 * (1 + kept.length));
+    const numbers = zeroedBuffer(4 * (1 + kept.length));
     for (const [at, number] of [kept.length, ...kept].entries()) numbers.writeInt32BE(number, 4 * at);
     return [name, numbers];
   });
