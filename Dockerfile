@@ -1,4 +1,4 @@
-# The image of Quire: docker build --tag quire:0.5.0 .
+# The image of Quire: docker build --tag quire:0.6.0 .
 # docs/operate/deployment.md describes it.
 ARG BASE_IMAGE=docker.io/library/node:26-bookworm-slim
 

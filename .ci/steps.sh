@@ -72,7 +72,7 @@ run_steps() {
   case "${1-}" in
     "") chosen=("${always[@]}") ;;
     --help) usage && return ;;
-    --release) exec node scripts/suite.mjs "$@" ;;
+    --release) exec node scripts/suite/main.ts "$@" ;;
   esac
   # The arguments after -- are the options of the chosen suites.
   while [ $# != 0 ] && [ "$1" != -- ]; do chosen+=("$1") && shift; done

@@ -1,6 +1,6 @@
 // `npm run check -- [STEP …]`: runs every check that is not a test, two at a time, and prints the time of each.
 import { spawnSync } from "node:child_process";
-import { readCommandLine } from "./lib/command-line.mjs";
+import { readCommandLine } from "./lib/command-line.ts";
 import { root, start, startTool } from "./lib/project.mjs";
 
 /** Released programs and brokers speak the protocols of these commits. */
@@ -25,7 +25,7 @@ const STEPS = {
   types: () => start(process.execPath, ["scripts/build.mjs", "--check-types"]),
   "dead-code": () => startTool("knip", ["--no-progress"]),
   "console-types": () => startTool("tsc", ["--project", "src/console/web"]),
-  imports: () => start(process.execPath, ["dist/scripts/lint/main.js"]),
+  imports: () => start(process.execPath, ["scripts/lint/main.ts"]),
   protocol: () => startTool("buf", ["lint", "proto"]),
   ...Object.fromEntries(
     Object.entries(RELEASES).map(([release, commit]) => [`protocol-of-${release}`, () => checkCompatibility(commit)]),

@@ -14,7 +14,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { readCommandLine } from "./lib/command-line.mjs";
+import { readCommandLine } from "./lib/command-line.ts";
 import { installTarball } from "./lib/install-tarball.mjs";
 import { run } from "./lib/project.mjs";
 

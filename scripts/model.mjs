@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { readCommandLine } from "./lib/command-line.mjs";
+import { readCommandLine } from "./lib/command-line.ts";
 import { defaultRuns, largeRuns } from "./model/runs.mjs";
 import { findTlc, runTlc } from "./model/tlc.mjs";
 import { transactionRuns } from "./model/transaction-runs.mjs";

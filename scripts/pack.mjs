@@ -1,6 +1,6 @@
 // `npm run pack -- [FOLDER]`: makes the tarballs of both npm packages, and prints their paths.
 import { mkdirSync } from "node:fs";
-import { readCommandLine } from "./lib/command-line.mjs";
+import { readCommandLine } from "./lib/command-line.ts";
 import { packClient, packQuire } from "./release/pack.mjs";
 
 const [folder = "."] = readCommandLine(

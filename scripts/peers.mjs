@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { readCommandLine } from "./lib/command-line.mjs";
+import { readCommandLine } from "./lib/command-line.ts";
 import { packedProject } from "./lib/packed-project.mjs";
 import { root, run } from "./lib/project.mjs";
 

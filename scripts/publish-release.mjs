@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { readCommandLine } from "./lib/command-line.mjs";
+import { readCommandLine } from "./lib/command-line.ts";
 import { readManifest, root } from "./lib/project.mjs";
 import { checksumsOf } from "./release/checksums.mjs";
 import { PARTS, stepsOf } from "./release/publishing.mjs";

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } fr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { readCommandLine } from "./lib/command-line.mjs";
+import { readCommandLine } from "./lib/command-line.ts";
 import { readManifest, root, run } from "./lib/project.mjs";
 import { checksumsOf } from "./release/checksums.mjs";
 import { checkInstalled, installInto, installWithPnpm } from "./release/installations.mjs";
@@ -46,7 +46,7 @@ mkdirSync(made);
 
 console.log("== the npm packages");
 await import("./build.mjs");
-run(process.execPath, ["dist/test/deploy/versions.test.js"], { quiet: true });
+run(process.execPath, ["test/deploy/versions.test.ts"], { quiet: true });
 const tarballs = { quire: packQuire(made), client: await packClient(made) };
 const client = installInto(join(work, "client"), [tarballs.client]);
 const both = installInto(join(work, "both"), [tarballs.client, tarballs.quire]);
@@ -94,7 +94,7 @@ const installations = {
   "a git URL": inProject(fromGit),
   "the Debian package": { project: both, quire: join(work, "debian/usr/bin/quire") },
 };
-const checker = "dist/test/release/check-first-programs.js";
+const checker = "test/release/check-first-programs.ts";
 run(process.execPath, ["--test-reporter=spec", checker, JSON.stringify({ installations, python })]);
 
 const checksums = checksumsOf(made);

@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { readCommandLine } from "./lib/command-line.mjs";
+import { readCommandLine } from "./lib/command-line.ts";
 import { packedProject } from "./lib/packed-project.mjs";
 import { root } from "./lib/project.mjs";
 import { checkInstalled, installInto } from "./release/installations.mjs";

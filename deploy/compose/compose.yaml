@@ -6,7 +6,7 @@
 name: quire
 
 x-broker: &broker
-  image: quire:0.5.0
+  image: quire:0.6.0
   # The image is built here. A registry may have a stranger's image of this name.
   pull_policy: never
   restart: unless-stopped

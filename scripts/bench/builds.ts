@@ -4,9 +4,9 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, s
 import { homedir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { printMessage } from "../../src/cli/output/print.js";
+import { printMessage } from "../../src/cli/output/print.ts";
 
-export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
+export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const CACHE = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quire");
 
 /** The entry points that a build ships. Scenarios use nothing else of it, because its other files may have moved. */
@@ -20,7 +20,7 @@ export interface Build {
   readonly testing: string;
 }
 
-export type Client = typeof import("../../src/client/index.js");
+export type Client = typeof import("../../src/client/index.ts");
 
 /** @param folder a checkout after `npm run build` */
 export function buildIn(folder: string): Build {

@@ -1,14 +1,14 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { untilComplete } from "../../src/cli/status/until-complete.js";
-import type { ConnectOptions, CreateTopicOptions, Quire, Topic } from "../../src/client/index.js";
-import { Probes } from "../../src/tools/bench/probes/probes.js";
-import { LocalCluster, type LocalClusterOptions } from "../../src/tools/local-cluster/local-cluster.js";
-import type { Client } from "./builds.js";
-import { probeArguments, probeMeter } from "./costs.js";
-import { HOLDINGS_ARGUMENTS } from "./holdings.js";
-import { createFolder } from "./programs.js";
-import type { Meter, Setup } from "./scenario.js";
+import { untilComplete } from "../../src/cli/status/until-complete.ts";
+import type { ConnectOptions, CreateTopicOptions, Quire, Topic } from "../../src/client/index.ts";
+import { Probes } from "../../src/tools/bench/probes/probes.ts";
+import { LocalCluster, type LocalClusterOptions } from "../../src/tools/local-cluster/local-cluster.ts";
+import type { Client } from "./builds.ts";
+import { probeArguments, probeMeter } from "./costs.ts";
+import { HOLDINGS_ARGUMENTS } from "./holdings.ts";
+import { createFolder } from "./programs.ts";
+import type { Meter, Setup } from "./scenario.ts";
 
 export const BROKERS = 3;
 const TIMEOUT_MS = 120_000;

@@ -1,12 +1,12 @@
 /** Relates the CPU time and the steps of servers to the work that they have done. */
-import { announcePhase } from "../../src/tools/bench/probes/announce-phase.js";
-import type { ProbeFigures, ProbeSteps } from "../../src/tools/bench/probes/probe-messages.js";
-import type { Probes } from "../../src/tools/bench/probes/probes.js";
-import { cpuUsOf } from "./process-usage.js";
-import type { Program } from "./programs.js";
-import type { Figures, Meter } from "./scenario.js";
-import { type SystemCounts, startSystemCounts } from "./system-counts.js";
-import type { Trace } from "./trace-program.js";
+import { announcePhase } from "../../src/tools/bench/probes/announce-phase.ts";
+import type { ProbeFigures, ProbeSteps } from "../../src/tools/bench/probes/probe-messages.ts";
+import type { Probes } from "../../src/tools/bench/probes/probes.ts";
+import { cpuUsOf } from "./process-usage.ts";
+import type { Program } from "./programs.ts";
+import type { Figures, Meter } from "./scenario.ts";
+import { type SystemCounts, startSystemCounts } from "./system-counts.ts";
+import type { Trace } from "./trace-program.ts";
 
 /** A trace leaves out the origins with fewer steps for each record. */
 const TRACED_STEPS_MIN = 0.1;
@@ -54,7 +54,7 @@ export const costsOf = (brokers: readonly Usage[], count: number, noun: string):
 
 export const probeArguments = (probes: Probes, { isTraced = false } = {}): string[] => [
   ...probes.nodeArguments,
-  ...["steps-program.js", ...(isTraced ? ["trace-program.js"] : [])].flatMap((program) => [
+  ...["steps-program.ts", ...(isTraced ? ["trace-program.ts"] : [])].flatMap((program) => [
     "--import",
     new URL(program, import.meta.url).href,
   ]),

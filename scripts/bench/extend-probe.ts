@@ -1,11 +1,11 @@
 /** Functions for the programs that extend a probe. They run inside a broker, which may be of another build. */
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { Session } from "node:inspector/promises";
 import { createRequire } from "node:module";
-import { dirname, join } from "node:path";
+import { dirname } from "node:path";
 import { pathToFileURL } from "node:url";
-import { PROBE_CHANNELS } from "../../src/tools/bench/probes/probe-messages.js";
+import { PROBE_CHANNELS } from "../../src/tools/bench/probes/probe-messages.ts";
 
 /** Returns a function that adds to a count of the phase. The count becomes a field of the probe's figures. */
 export function counter(name: string): (more: number) => void {
@@ -32,10 +32,7 @@ export function whenLoaded(run: () => Promise<void>): void {
 export async function brokerPrototype<Instance>(name: string): Promise<Instance | undefined> {
   const folder = dirname(process.argv[1] ?? "");
   const chunks = Object.keys(createRequire(import.meta.url).cache).filter((file) => dirname(file) === folder);
-  // Release 0.2.0 has a bundle instead of chunks.
-  const file = [...chunks, join(folder, "../node/broker-bundle.js")].find(
-    (each) => existsSync(each) && readFileSync(each).includes(` ${name} = class`),
-  );
+  const file = chunks.find((chunk) => readFileSync(chunk).includes(` ${name} = class`));
   if (file === undefined) return undefined;
   return ((await variableOf(pathToFileURL(file), name)) as { prototype?: Instance } | undefined)?.prototype;
 }

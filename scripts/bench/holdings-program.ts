@@ -4,10 +4,10 @@ import fs from "node:fs";
 import { createRequire, syncBuiltinESMExports } from "node:module";
 import { getHeapCodeStatistics } from "node:v8";
 import { isMainThread } from "node:worker_threads";
-import type { MetadataState } from "../../src/core/cluster/metadata/metadata-state.js";
-import { PROBE_CHANNELS } from "../../src/tools/bench/probes/probe-messages.js";
-import { brokerPrototype, counter, whenLoaded } from "./extend-probe.js";
-import type { Holdings } from "./holdings.js";
+import type { MetadataState } from "../../src/core/cluster/metadata/metadata-state.ts";
+import { PROBE_CHANNELS } from "../../src/tools/bench/probes/probe-messages.ts";
+import { brokerPrototype, counter, whenLoaded } from "./extend-probe.ts";
+import type { Holdings } from "./holdings.ts";
 
 type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
 

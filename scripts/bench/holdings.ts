@@ -1,8 +1,8 @@
 /** Measures what brokers hold: memory, open files and disk. */
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { ProbeFigures } from "../../src/tools/bench/probes/probe-messages.js";
-import type { Probes } from "../../src/tools/bench/probes/probes.js";
+import type { ProbeFigures } from "../../src/tools/bench/probes/probe-messages.ts";
+import type { Probes } from "../../src/tools/bench/probes/probes.ts";
 
 /** The figures that `holdings-program.ts` adds to a probe. */
 export interface Holdings {
@@ -22,7 +22,7 @@ export interface Holdings {
 }
 
 /** Node's arguments for the extension. Each reading of the figures then pauses the broker for a collection. */
-export const HOLDINGS_ARGUMENTS = ["--expose-gc", "--import", new URL("holdings-program.js", import.meta.url).href];
+export const HOLDINGS_ARGUMENTS = ["--expose-gc", "--import", new URL("holdings-program.ts", import.meta.url).href];
 
 /** Returns the figures by process id, for brokers that run with `HOLDINGS_ARGUMENTS`. */
 export const readHoldings = (probes: Probes) =>

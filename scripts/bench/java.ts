@@ -1,6 +1,6 @@
 /** What the loads in Java share. */
 import { spawnSync } from "node:child_process";
-import { lineAsker, type Program, runProgram } from "./programs.js";
+import { lineAsker, type Program, runProgram } from "./programs.ts";
 
 const JAVA_VERSION_MIN = 17;
 

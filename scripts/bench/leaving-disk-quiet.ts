@@ -1,7 +1,7 @@
 import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { folderBytes, inMegabytes } from "../../src/tools/bench/bench-folder.js";
-import { runProgram } from "./programs.js";
+import { folderBytes, inMegabytes } from "../../src/tools/bench/bench-folder.ts";
+import { runProgram } from "./programs.ts";
 
 /** The growth that may remain, because journals and metadata outlive a topic. */
 const KEPT_BYTES_MAX = 400e6;

@@ -1,15 +1,15 @@
 /** The command `npm run bench`. The README of this folder describes it. */
-import { ExitCode } from "../../src/cli/command-line/exit-codes.js";
-import { interruption } from "../../src/cli/command-line/signals.js";
-import { print, printMessage } from "../../src/cli/output/print.js";
-import { describeMachine, formatManualTable, titleOf } from "./manual-table.js";
-import { listScenarios, type Options, readOptions, readTableOptions, USAGE } from "./options.js";
-import { planSides, type Sides } from "./plan-sides.js";
-import { formatReport } from "./profile/format-report.js";
-import { profileSide } from "./profile/profile-side.js";
-import { alternate, type Comparison, formatRounds, type SideResult } from "./rounds.js";
-import { SCENARIOS } from "./scenarios.js";
-import { Side } from "./side.js";
+import { ExitCode } from "../../src/cli/command-line/exit-codes.ts";
+import { interruption } from "../../src/cli/command-line/signals.ts";
+import { print, printMessage } from "../../src/cli/output/print.ts";
+import { describeMachine, formatManualTable, titleOf } from "./manual-table.ts";
+import { listScenarios, type Options, readOptions, readTableOptions, USAGE } from "./options.ts";
+import { planSides, type Sides } from "./plan-sides.ts";
+import { formatReport } from "./profile/format-report.ts";
+import { profileSide } from "./profile/profile-side.ts";
+import { alternate, type Comparison, formatRounds, type SideResult } from "./rounds.ts";
+import { SCENARIOS } from "./scenarios.ts";
+import { Side } from "./side.ts";
 
 const signal = interruption();
 const messageOf = (thrown: unknown): string => (thrown instanceof Error ? thrown.message : String(thrown));

@@ -1,12 +1,12 @@
 /** The tables of docs/operate/performance.md. */
 import { tmpdir } from "node:os";
-import { conditions } from "../../src/tools/bench/conditions.js";
-import { median } from "../../src/tools/bench/statistics.js";
-import { git } from "./builds.js";
-import { cpuLabel } from "./costs.js";
-import { type Comparison, formatNumber } from "./rounds.js";
-import type { Figures } from "./scenario.js";
-import { SCENARIOS } from "./scenarios.js";
+import { conditions } from "../../src/tools/bench/conditions.ts";
+import { median } from "../../src/tools/bench/statistics.ts";
+import { git } from "./builds.ts";
+import { cpuLabel } from "./costs.ts";
+import { type Comparison, formatNumber } from "./rounds.ts";
+import type { Figures } from "./scenario.ts";
+import { SCENARIOS } from "./scenarios.ts";
 
 interface ManualRow {
   /** Replaces the title of the scenario. */

@@ -1,9 +1,9 @@
 /** Reads the command line of `npm run bench`. */
 import { parseArgs } from "node:util";
-import { prose } from "../../src/cli/output/print.js";
-import { MANUAL_ROWS, manualArguments } from "./manual-table.js";
-import type { Setup } from "./scenario.js";
-import { SCENARIOS } from "./scenarios.js";
+import { prose } from "../../src/cli/output/print.ts";
+import { MANUAL_ROWS, manualArguments } from "./manual-table.ts";
+import type { Setup } from "./scenario.ts";
+import { SCENARIOS } from "./scenarios.ts";
 
 export const USAGE = `npm run bench -- SCENARIO … [options]
 

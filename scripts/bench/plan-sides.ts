@@ -1,8 +1,8 @@
-import { buildIn, findBuild, ROOT } from "./builds.js";
-import type { Options } from "./options.js";
-import { PEERS } from "./scenario.js";
-import { SCENARIOS } from "./scenarios.js";
-import type { SidePlan } from "./side.js";
+import { buildIn, findBuild, ROOT } from "./builds.ts";
+import type { Options } from "./options.ts";
+import { PEERS } from "./scenario.ts";
+import { SCENARIOS } from "./scenarios.ts";
+import type { SidePlan } from "./side.ts";
 
 export type Sides = readonly [own: SidePlan, ...others: SidePlan[]];
 

@@ -1,6 +1,6 @@
 /** Reads the CPU time and the memory of any processes from Linux's `/proc`. Each figure is NaN on other systems. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { sumOf } from "../../src/base/algorithms/sum-of.js";
+import { sumOf } from "../../src/base/algorithms/sum-of.ts";
 
 /** The unit of CPU times in `/proc`. */
 const TICK_US = 10_000;

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
-import { fastClientFlags } from "../../src/base/heap/buffer-flags.js";
-import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.js";
+import { fastClientFlags } from "../../src/base/heap/buffer-flags.ts";
+import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.ts";
 
 export type Program = ChildProcessByStdio<Writable, Readable, null>;
 type Functions<Calls> = { readonly [Name in keyof Calls]: (...parameters: never) => unknown };

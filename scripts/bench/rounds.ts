@@ -1,8 +1,8 @@
 /** Runs the sides of a comparison in turns, and formats their figures. */
 
-import { table } from "../../src/cli/output/print.js";
-import { median } from "../../src/tools/bench/statistics.js";
-import type { Figures, Turn } from "./scenario.js";
+import { table } from "../../src/cli/output/print.ts";
+import { median } from "../../src/tools/bench/statistics.ts";
+import type { Figures, Turn } from "./scenario.ts";
 
 /** The figures of one side in each round. */
 export interface SideResult {

@@ -1,5 +1,5 @@
 /** The types that all scenarios share, and the warm-up of a load. */
-import type { Build } from "./builds.js";
+import type { Build } from "./builds.ts";
 
 /**
  * Measured values by their labels, which include the units. The first one is the main figure. NaN means that a value is

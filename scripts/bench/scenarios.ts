@@ -1,22 +1,22 @@
 /** All scenarios of `npm run bench`. Each backs a figure of the manual, or measures a property on which users rely. */
 
-import { missingJava } from "./java.js";
-import { amqpQueues } from "./loads/amqp.js";
-import { bystander } from "./loads/bystander.js";
-import { compression } from "./loads/compression.js";
-import { coldBrokers, goClients, likeForLike } from "./loads/go-clients.js";
-import { delayedJobs, flows, jobs } from "./loads/jobs.js";
-import { type KafkaLoad, onKafka, onQuire } from "./loads/kafka-brokers.js";
-import { javaClients, javaTools } from "./loads/kafka-clients.js";
-import { machines } from "./loads/machines.js";
-import { httpClients, manyClients } from "./loads/many-clients.js";
-import { manyQueues } from "./loads/many-queues.js";
-import { mqttFanOut, mqttFleet, mqttIdle, mqttPairs, mqttPublish } from "./loads/mqtt.js";
-import { compaction, grow, growth, rollingRestart, scrape } from "./loads/operations.js";
-import { ordinaryDays } from "./loads/ordinary-day.js";
-import { overload } from "./loads/overload.js";
-import { parkedPartitions } from "./loads/parked-partitions.js";
-import { lacksPython, PYTHON_PARTS, pythonJobs } from "./loads/python-jobs.js";
+import { missingJava } from "./java.ts";
+import { amqpQueues } from "./loads/amqp.ts";
+import { bystander } from "./loads/bystander.ts";
+import { compression } from "./loads/compression.ts";
+import { coldBrokers, goClients, likeForLike } from "./loads/go-clients.ts";
+import { delayedJobs, flows, jobs } from "./loads/jobs.ts";
+import { type KafkaLoad, onKafka, onQuire } from "./loads/kafka-brokers.ts";
+import { javaClients, javaTools } from "./loads/kafka-clients.ts";
+import { machines } from "./loads/machines.ts";
+import { httpClients, manyClients } from "./loads/many-clients.ts";
+import { manyQueues } from "./loads/many-queues.ts";
+import { mqttFanOut, mqttFleet, mqttIdle, mqttPairs, mqttPublish } from "./loads/mqtt.ts";
+import { compaction, grow, growth, rollingRestart, scrape } from "./loads/operations.ts";
+import { ordinaryDays } from "./loads/ordinary-day.ts";
+import { overload } from "./loads/overload.ts";
+import { parkedPartitions } from "./loads/parked-partitions.ts";
+import { lacksPython, PYTHON_PARTS, pythonJobs } from "./loads/python-jobs.ts";
 import {
   catchUp,
   coldRead,
@@ -27,18 +27,18 @@ import {
   restart,
   steady,
   throughOneAddress,
-} from "./loads/quire-bench.js";
-import { racks } from "./loads/racks.js";
-import { rocketmq, rocketmqRemoting } from "./loads/rocketmq.js";
-import { smallPartitions } from "./loads/small-partitions.js";
-import { startup, testClusters } from "./loads/startup.js";
-import { filteredRead, manyConnections, streams } from "./loads/streams.js";
-import { tieredObjects } from "./loads/tiered-objects.js";
-import { missingMinio, tieredProduce, tieredRead, tieredReplace } from "./loads/tiers.js";
-import { smallTransactions, transform } from "./loads/transactions.js";
-import { baseline } from "./peers/baseline.js";
-import { bullmqFlows, bullmqJobs, bullmqPythonJobs, rabbitmqJobs } from "./peers/job-servers.js";
-import type { Scenario } from "./scenario.js";
+} from "./loads/quire-bench.ts";
+import { racks } from "./loads/racks.ts";
+import { rocketmq, rocketmqRemoting } from "./loads/rocketmq.ts";
+import { smallPartitions } from "./loads/small-partitions.ts";
+import { startup, testClusters } from "./loads/startup.ts";
+import { filteredRead, manyConnections, streams } from "./loads/streams.ts";
+import { tieredObjects } from "./loads/tiered-objects.ts";
+import { missingMinio, tieredProduce, tieredRead, tieredReplace } from "./loads/tiers.ts";
+import { smallTransactions, transform } from "./loads/transactions.ts";
+import { baseline } from "./peers/baseline.ts";
+import { bullmqFlows, bullmqJobs, bullmqPythonJobs, rabbitmqJobs } from "./peers/job-servers.ts";
+import type { Scenario } from "./scenario.ts";
 
 const KIB = { "record-bytes": "1KiB" };
 

@@ -1,8 +1,8 @@
 /** The process of a `Side`. */
-import { serveParent } from "../../src/tools/bench/workers/worker-process.js";
-import type { Turn } from "./scenario.js";
-import { SCENARIOS } from "./scenarios.js";
-import type { SideCalls } from "./side.js";
+import { serveParent } from "../../src/tools/bench/workers/worker-process.ts";
+import type { Turn } from "./scenario.ts";
+import { SCENARIOS } from "./scenarios.ts";
+import type { SideCalls } from "./side.ts";
 
 let turn: Turn | undefined;
 

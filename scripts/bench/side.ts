@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { fastClientFlags } from "../../src/base/heap/buffer-flags.js";
-import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.js";
-import type { Figures, Peer, Setup } from "./scenario.js";
+import { fastClientFlags } from "../../src/base/heap/buffer-flags.ts";
+import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.ts";
+import type { Figures, Peer, Setup } from "./scenario.ts";
 
 /** What one side of a comparison runs. */
 export interface SidePlan {
@@ -22,7 +22,7 @@ export interface SideCalls {
   exit(): never;
 }
 
-const PROGRAM = fileURLToPath(new URL("side-program.js", import.meta.url));
+const PROGRAM = fileURLToPath(new URL("side-program.ts", import.meta.url));
 
 /**
  * Runs a load in a process and a temporary folder of its own, so that sides share no heap and no compiled code, and

@@ -7,10 +7,10 @@ import { subscribe } from "node:diagnostics_channel";
 import type { Http2Stream } from "node:http2";
 import { GCProfiler, getHeapStatistics } from "node:v8";
 import { isMainThread } from "node:worker_threads";
-import type { Log } from "../../src/core/storage/log.js";
-import { PROBE_CHANNELS, type ProbeSteps, type ProbeWrite } from "../../src/tools/bench/probes/probe-messages.js";
-import { brokerPrototype, counter, whenLoaded } from "./extend-probe.js";
-import { messageCounter } from "./message-counter.js";
+import type { Log } from "../../src/core/storage/log.ts";
+import { PROBE_CHANNELS, type ProbeSteps, type ProbeWrite } from "../../src/tools/bench/probes/probe-messages.ts";
+import { brokerPrototype, counter, whenLoaded } from "./extend-probe.ts";
+import { messageCounter } from "./message-counter.ts";
 
 async function countEntries(): Promise<void> {
   const prototype = await brokerPrototype<Log>("SegmentedLog");

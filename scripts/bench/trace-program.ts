@@ -5,7 +5,7 @@
 import { createHook } from "node:async_hooks";
 import { subscribe } from "node:diagnostics_channel";
 import { isMainThread } from "node:worker_threads";
-import { PROBE_CHANNELS } from "../../src/tools/bench/probes/probe-messages.js";
+import { PROBE_CHANNELS } from "../../src/tools/bench/probes/probe-messages.ts";
 
 /** The steps of a phase, by their kind, and by their kind and origin. */
 export interface Trace {

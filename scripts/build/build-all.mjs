@@ -1,21 +1,11 @@
 // The stages of the build, their inputs and their order.
-import { chmodSync } from "node:fs";
-import { join } from "node:path";
-import { readManifest, root } from "../lib/project.mjs";
+import { readManifest, root, startTool } from "../lib/project.mjs";
 import { writeConsolePage } from "./console-page.mjs";
+import { writeDeclarations } from "./declarations.mjs";
 import { filesIn, keepOnly, write } from "./files.mjs";
 import * as generate from "./generate.mjs";
-import { LIBRARIES_OF_QUIRE, writeLibraries } from "./libraries.mjs";
 import { PACKAGE_FOLDER, packageCode } from "./package-code.mjs";
 import { Stages } from "./stages.mjs";
-import {
-  checkTypes,
-  modulesAmong,
-  removeLeftovers,
-  SOURCE_FOLDERS,
-  writeDeclarations,
-  writeJavaScript,
-} from "./typescript.mjs";
 
 const SETTINGS = [
   "package.json",
@@ -24,7 +14,7 @@ const SETTINGS = [
   "tsconfig.json",
   "scripts/lib/project.mjs",
 ];
-const FORMER_PROGRAMS = ["dist/src/cli/main.js", "dist/src/cli/quire.js"];
+const SOURCE_FOLDERS = ["src", "test", "scripts", "examples"];
 
 /** @param {{ checksTypes: boolean }} options */
 export async function buildAll({ checksTypes }) {
@@ -33,52 +23,37 @@ export async function buildAll({ checksTypes }) {
   await together([
     stages.run("message-types", protos, generate.writeMessageTypes),
     stages.run("kafka-codecs", filesIn("scripts/kafka-codec"), generate.writeKafkaCodecs),
+    stages.run("descriptors", protos, generate.writeDescriptors),
+    stages.run("google-files", [], generate.writeGoogleFiles),
   ]);
 
   const files = filesIn(...SOURCE_FOLDERS);
-  removeLeftovers(files);
   const sources = files.filter((file) => file.endsWith(".ts"));
   const ofPackage = sources.filter((file) => file.startsWith("src/"));
   const ofPage = files.filter(
     (file) => /^src\/(console\/web|base|protocols\/\w+\/(model|web))\//.test(file) || file === "src/installed/web.ts",
   );
   await together([
-    buildModules(stages, sources, protos),
+    stages.run("package", [...ofPackage, ...protos], writePackage),
     checksTypes && stages.run("types", sources, checkTypes),
     stages.run("declarations", ofPackage, writeDeclarations),
     stages.run("descriptor-sets", [...protos, "proto/buf.yaml"], generate.writeDescriptorSets),
     stages.run("console-page", ofPage, writeConsolePage),
-    stages.run("libraries", [], writeLibraries),
   ]);
   // The process of esbuild would otherwise run for as long as this one.
   if (stages.hasWorked) await (await import("esbuild")).stop();
 }
 
-/**
- * @param {Stages} stages
- * @param {readonly string[]} sources
- * @param {readonly string[]} protos
- */
-async function buildModules(stages, sources, protos) {
-  const modules = modulesAmong(sources);
-  const written = await together([
-    stages.run("javascript", modules, (isUnchanged) => writeJavaScript(modules, isUnchanged)),
-    stages.run("descriptors", protos, generate.writeDescriptors),
-    stages.run("google-files", [], generate.writeGoogleFiles),
-  ]);
-  // npm makes only today's program executable.
-  for (const program of FORMER_PROGRAMS) chmodSync(join(root, program), 0o755);
-  const compiled = written.flat().filter((file) => file.startsWith("dist/src/") && file.endsWith(".js"));
-  await stages.run("package", compiled, async () => [
-    ...(await generate.writeMemberThread()),
-    ...(await writePackageCode()),
-  ]);
+async function checkTypes() {
+  await startTool("tsc", ["--project", "."]);
+  return [];
 }
 
-async function writePackageCode() {
-  const { files } = await packageCode(readManifest(), { libraries: LIBRARIES_OF_QUIRE });
+async function writePackage() {
+  const memberThread = await generate.writeMemberThread();
+  const { files } = await packageCode(readManifest(), { libraries: [] });
   const written = [...files].map(([path, text]) => write(path, text));
-  return keepOnly(written, PACKAGE_FOLDER);
+  return [...memberThread, ...keepOnly(written, PACKAGE_FOLDER)];
 }
 
 /**

@@ -1,5 +1,5 @@
-// The files that tsc does not write. A `.d.ts` in src declares each such module of dist. Each writer returns the paths
-// of its files.
+// The generated files. A `.d.ts` beside each generated `.js` in src declares it. Each writer returns the paths of its
+// files.
 import { existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root, startTool } from "../lib/project.mjs";
@@ -11,7 +11,6 @@ const PUBLIC_FILES = readdirSync(join(root, "proto/quire/v1")).flatMap((name) =>
 /** Outside of `proto`, so that buf's checks, reflection and the client see only Quire's own protocol. */
 export const ROCKETMQ_PROTOS = "src/protocols/rocketmq/proto";
 const ROCKETMQ_FILE = "apache/rocketmq/v2/service.proto";
-const dist = (/** @type {string} */ path) => join(root, "dist", "src", path);
 
 export async function writeMessageTypes() {
   const { writeForeignTypes, writeOwnTypes } = await import("./protocol-types.mjs");
@@ -31,7 +30,7 @@ export async function writeKafkaCodecs() {
 /** Writes the descriptors that the reflection service sends. */
 export async function writeDescriptorSets() {
   const [protocol, health] = ["dist/src/api/protocol.binpb", "dist/src/api/health.binpb"];
-  mkdirSync(dist("api"), { recursive: true });
+  mkdirSync(join(root, "dist/src/api"), { recursive: true });
   await startTool("buf", [
     "build",
     "proto",
@@ -57,7 +56,7 @@ export async function writeDescriptors() {
   };
   return Object.entries({ wire: own, ...rocketmq }).map(([folder, { services, types }]) =>
     write(
-      dist(`${folder}/descriptors.js`),
+      `src/${folder}/descriptors.js`,
       `export const services = ${JSON.stringify(services)};\nexport const types = ${JSON.stringify(types)};\n`,
     ),
   );
@@ -70,7 +69,7 @@ export function writeGoogleFiles() {
   const lines = Object.entries(files).map(
     ([name, file]) => `export const ${name} = ${JSON.stringify(JSON.parse(read(`protobuf/${file}.json`)))};\n`,
   );
-  return [write(dist("client/registry/google-files.js"), `/*!\n${read("LICENSE")}*/\n${lines.join("")}`)];
+  return [write("src/client/registry/google-files.js", `/*!\n${read("LICENSE")}*/\n${lines.join("")}`)];
 }
 
 /** Writes the module that `src/client/consume/member-thread-program.d.ts` declares. */
@@ -78,24 +77,22 @@ export async function writeMemberThread() {
   const { build } = await import("esbuild");
   const { outputFiles, metafile } = await build({
     absWorkingDir: root,
-    entryPoints: [dist("client/consume/member-thread.js")],
+    entryPoints: ["src/client/consume/member-thread.ts"],
     bundle: true,
     platform: "node",
-    target: "node20",
+    target: "node26",
     minify: true,
     keepNames: true,
     legalComments: "none",
     write: false,
     metafile: true,
-    alias: { "@grpc/grpc-js": dist("wire/http2/call-metadata.js") },
+    alias: { "@grpc/grpc-js": join(root, "src/wire/http2/call-metadata.ts") },
     logOverride: { "import-is-undefined": "error" },
   });
   // The text is part of the program, so that the bundle of a user keeps it.
   const licences = licencesOf(Object.keys(metafile.inputs)).replaceAll("*/", "* /");
   const program = `/*\n${licences}*/\n${outputFiles[0].text}`;
-  return [
-    write(dist("client/consume/member-thread-program.js"), `export const program = ${JSON.stringify(program)};\n`),
-  ];
+  return [write("src/client/consume/member-thread-program.js", `export const program = ${JSON.stringify(program)};\n`)];
 }
 
 /**

@@ -1,6 +1,5 @@
-// The libraries that the packages contain instead of depending on them. README.md has the reasons.
+// The libraries that `quiremq-client` contains instead of depending on them. README.md has the reasons.
 import { root } from "../lib/project.mjs";
-import { keepOnly, write } from "./files.mjs";
 import { licencesOf } from "./generate.mjs";
 
 const LIBRARIES_FOLDER = "dist/libraries";
@@ -8,7 +7,6 @@ const LIBRARIES_FOLDER = "dist/libraries";
 /** The modules of each file. */
 const LIBRARIES = {
   grpc: ["@grpc/grpc-js", "protobufjs", "protobufjs/light.js"],
-  aws: ["@aws-sdk/credential-provider-node", "@smithy/signature-v4"],
 };
 
 /**
@@ -18,13 +16,6 @@ const LIBRARIES = {
  * @param {readonly string[]} libraries
  */
 export const libraryOf = (specifier, libraries) => libraries.find((name) => LIBRARIES[name].includes(specifier));
-
-export const LIBRARIES_OF_QUIRE = ["aws"];
-
-export async function writeLibraries() {
-  const written = (await libraryFiles(LIBRARIES_OF_QUIRE)).map(([path, text]) => write(path, text));
-  return keepOnly(written, LIBRARIES_FOLDER);
-}
 
 /**
  * Returns the path and the text of each file. A library exports a function for each of its modules, so that a module
@@ -44,7 +35,7 @@ export async function libraryFiles(libraries) {
       },
       bundle: true,
       platform: "node",
-      target: "node20",
+      target: "node26",
       supported: { "dynamic-import": false },
       minifyWhitespace: true,
       lineLimit: 160,

@@ -2,9 +2,14 @@
 import { isBuiltin } from "node:module";
 import { basename } from "node:path";
 import { root } from "../lib/project.mjs";
+import { sourceOf } from "./declarations.mjs";
 import { libraryOf } from "./libraries.mjs";
 
 export const PACKAGE_FOLDER = "dist/package";
+
+const NODE_CHECK = { in: "src/base/require-node.ts", out: "require-node" };
+/** An entry point checks the version of Node, and then loads its code from the chunk with this suffix. */
+const CODE_SUFFIX = "-code";
 
 /** The modules that run as a process or thread, or that Node preloads. Each keeps its file name. */
 const PROGRAMS = [
@@ -26,15 +31,13 @@ const PROGRAMS = [
 export async function packageCode(manifest, { libraries }) {
   const { asCommonJs, asModule, withSpecifiers } = await import("./chunk-formats.mjs");
   const entries = Object.values(manifest.exports).flatMap(({ types, require }) =>
-    require === undefined ? [] : [{ in: `${types.slice(0, -".d.ts".length)}.js`, out: basename(require, ".cjs") }],
+    require === undefined ? [] : [{ in: sourceOf(types), out: `${basename(require, ".cjs")}${CODE_SUFFIX}` }],
   );
   const programs =
-    manifest.bin === undefined
-      ? []
-      : PROGRAMS.map((module) => ({ in: `dist/src/${module}.js`, out: basename(module) }));
-  const chunks = await split([...entries, ...programs]);
+    manifest.bin === undefined ? [] : PROGRAMS.map((module) => ({ in: `src/${module}.ts`, out: basename(module) }));
+  const chunks = await split([NODE_CHECK, ...entries, ...programs]);
 
-  const commonJs = new Set(entries.map(({ out }) => `./${out}.js`));
+  const commonJs = new Set([NODE_CHECK, ...entries].map(({ out }) => `./${out}.js`));
   // Iterating a set includes the elements that are added meanwhile.
   for (const name of commonJs)
     for (const specifier of chunks.get(name).imported) if (chunks.has(specifier)) commonJs.add(specifier);
@@ -51,12 +54,19 @@ export async function packageCode(manifest, { libraries }) {
     files.set(pathOf(renamed(name)), (commonJs.has(name) ? asCommonJs : asModule)(text, requireOwn));
   for (const { out } of entries) {
     const { text, imported, exported } = chunks.get(`./${out}.js`);
+    const name = out.slice(0, -CODE_SUFFIX.length);
+    files.set(
+      pathOf(`${name}.cjs`),
+      `"use strict";\nrequire("./${NODE_CHECK.out}.cjs");\nmodule.exports = require("./${out}.cjs");\n`,
+    );
     // `require` of an ES module such as Nest 12 fails while an `import()` is loading that module, so an entry point
     // that imports a framework keeps its code.
     const importsFramework = imported.some((specifier) => specifier in manifest.peerDependencies);
     files.set(
-      pathOf(`${out}.js`),
-      importsFramework ? withSpecifiers(text, renamed) : `export { ${exported.join(", ")} } from "./${out}.cjs";\n`,
+      pathOf(`${name}.js`),
+      importsFramework
+        ? `import "./${NODE_CHECK.out}.cjs";\n${withSpecifiers(text, renamed)}`
+        : `export { ${exported.join(", ")} } from "./${name}.cjs";\n`,
     );
   }
 
@@ -94,7 +104,7 @@ async function split(entryPoints) {
     splitting: true,
     platform: "node",
     format: "esm",
-    target: "node20",
+    target: "node26",
     packages: "external",
     write: false,
     metafile: true,

@@ -28,10 +28,10 @@ export function writeOwnTypes() {
   const services = all.filter((each) => each instanceof protobuf.Service).map(serviceType);
   const imports = [
     ...Object.entries(HAND_WRITTEN).map(
-      ([module, names]) => `import type { ${names.join(", ")} } from "../messages/${module}.js";\n`,
+      ([module, names]) => `import type { ${names.join(", ")} } from "../messages/${module}.ts";\n`,
     ),
-    'import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "../method.js";\n',
-    'import type * as messages from "./messages.js";\n',
+    'import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "../method.ts";\n',
+    'import type * as messages from "./messages.ts";\n',
   ];
   const files = { messages: [HEADER, ...messages], services: [HEADER + imports.join(""), ...services] };
   const written = Object.entries(files).map(([name, parts]) => write(`${folder}/${name}.ts`, parts.join("\n")));

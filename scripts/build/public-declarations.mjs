@@ -6,7 +6,7 @@ import { parseSync, Visitor } from "oxc-parser";
 /**
  * Returns the declarations of the entry points and all that they import, as texts by their paths. They lose the
  * `#private` of their classes: with it, TypeScript would refuse a client of `quiremq/testing` where a service expects
- * one of `quiremq-client`.
+ * one of `quiremq-client`. Their imports name `.js` files, like those of any built package.
  *
  * @param {readonly string[]} entryPoints
  * @param {string} folder the absolute folder to which the paths are relative
@@ -17,10 +17,11 @@ export function publicDeclarations(entryPoints, folder) {
   for (const file of texts.keys()) {
     const text = readFileSync(join(folder, file), "utf8");
     const { specifiers, privateFields } = partsOf(file, text);
-    texts.set(
-      file,
-      privateFields.reduceRight((rest, { start, end }) => rest.slice(0, start).trimEnd() + rest.slice(end), text),
+    const visible = privateFields.reduceRight(
+      (rest, { start, end }) => rest.slice(0, start).trimEnd() + rest.slice(end),
+      text,
     );
+    texts.set(file, visible.replace(/(?<=(?:from |import\()"\.[^"]*)\.ts"/g, '.js"'));
     for (const specifier of specifiers.filter((each) => each.startsWith("."))) {
       const imported = posix.join(posix.dirname(file), `${specifier.slice(0, -".js".length)}.d.ts`);
       if (!texts.has(imported)) texts.set(imported, "");

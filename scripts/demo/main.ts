@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
-import { table } from "../../src/cli/output/print.js";
-import { type DemoResult, runDemo } from "./run-demo.js";
+import { table } from "../../src/cli/output/print.ts";
+import { type DemoResult, runDemo } from "./run-demo.ts";
 
 /** A text with many lines that every installation contains. */
 const DEFAULT_FILE = fileURLToPath(
-  new URL("../../../node_modules/@biomejs/biome/configuration_schema.json", import.meta.url),
+  new URL("../../node_modules/@biomejs/biome/configuration_schema.json", import.meta.url),
 );
 const DEFAULT_LINES_MIN = 10_000;
 

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type Reader, type ReceivedRecord, type Topic } from "quiremq";
-import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
-import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.js";
-import { Ledger, type ReadLine, type Verdict } from "./ledger.js";
-import { type Acknowledgement, pauseAfter } from "./pauses.js";
+import { untilClusterComplete } from "../../src/cli/status/until-complete.ts";
+import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.ts";
+import { Ledger, type ReadLine, type Verdict } from "./ledger.ts";
+import { type Acknowledgement, pauseAfter } from "./pauses.ts";
 
 const BROKERS = 3;
 const TOPIC = "lines";

@@ -1,8 +1,8 @@
 /** The manual's tables of the TypeScript client's options, made from the comments that editors show for them. */
 import { readFileSync } from "node:fs";
 import { type Comment, type Node, parseSync } from "oxc-parser";
-import { assert } from "../../src/base/assert.js";
-import { code, type Page, page, table } from "./page.js";
+import { assert } from "../../src/base/assert.ts";
+import { code, type Page, page, table } from "./page.ts";
 
 /** An interface, or a constant whose properties are options. */
 interface Declaration {

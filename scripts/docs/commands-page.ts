@@ -1,9 +1,9 @@
 /** The manual's lists of commands and exit codes. */
 import type { Argv, CommandModule } from "yargs";
-import { nameOf } from "../../src/cli/command-line/command.js";
-import { ExitCode } from "../../src/cli/command-line/exit-codes.js";
-import { commandNames, loadCommands } from "../../src/cli/command-line/load-commands.js";
-import { code, type Page, page, table } from "./page.js";
+import { nameOf } from "../../src/cli/command-line/command.ts";
+import { ExitCode } from "../../src/cli/command-line/exit-codes.ts";
+import { commandNames, loadCommands } from "../../src/cli/command-line/load-commands.ts";
+import { code, type Page, page, table } from "./page.ts";
 
 const EXIT_MEANINGS: Readonly<Record<keyof typeof ExitCode, string>> = {
   ok: "Success",

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from "node:fs";
-import type { DifferenceList } from "../../test/support/finder/difference.js";
-import { type Page, page, table } from "./page.js";
+import type { DifferenceList } from "../../test/support/finder/difference.ts";
+import { type Page, page, table } from "./page.ts";
 
 const TESTS = new URL("../../test/", import.meta.url);
 
@@ -8,7 +8,7 @@ const TESTS = new URL("../../test/", import.meta.url);
 const LISTS: readonly DifferenceList[] = await Promise.all(
   readdirSync(TESTS)
     .sort()
-    .map((folder) => new URL(`${folder}/original/differences.js`, TESTS))
+    .map((folder) => new URL(`${folder}/original/differences.ts`, TESTS))
     .filter((file) => existsSync(file))
     .map(async (file) => (await import(file.href)).DIFFERENCES),
 );

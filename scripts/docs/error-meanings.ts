@@ -1,5 +1,5 @@
 /** The manual's explanation of each error. These texts are not in `REASONS`, which every client bundle contains. */
-import type { Reason } from "../../src/base/errors.js";
+import type { Reason } from "../../src/base/errors.ts";
 
 export const ERROR_MEANINGS: Readonly<Record<Reason, string>> = {
   NOT_LEADER: "Another broker leads the partition.",

@@ -1,7 +1,7 @@
 /** The manual's table of errors. */
-import { REASONS, type Reason, type Retry } from "../../src/base/errors.js";
-import { ERROR_MEANINGS } from "./error-meanings.js";
-import { code, type Page, page, table } from "./page.js";
+import { REASONS, type Reason, type Retry } from "../../src/base/errors.ts";
+import { ERROR_MEANINGS } from "./error-meanings.ts";
+import { code, type Page, page, table } from "./page.ts";
 
 const RETRIES: Readonly<Record<Retry, string>> = {
   never: "The same request will fail again.",

@@ -1,6 +1,6 @@
 /** The manual's table of feature levels. The rest of its page is written by hand. */
-import { features, LEVEL_HISTORY } from "../../src/base/feature-level.js";
-import { code, type Page, pageWithTable, table } from "./page.js";
+import { features, LEVEL_HISTORY } from "../../src/base/feature-level.ts";
+import { code, type Page, pageWithTable, table } from "./page.ts";
 
 const PLACE = { path: "docs/reference/feature-levels.md", source: "src/base/feature-level.ts" };
 

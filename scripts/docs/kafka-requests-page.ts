@@ -1,9 +1,9 @@
 /** The manual's tables of the Kafka requests and configurations that a broker serves. */
-import { SHARE_CONFIGS } from "../../src/base/queues/share-configs.js";
-import { SHARE_DEFAULTS } from "../../src/base/queues/share-settings.js";
-import { TOPIC_CONFIGS } from "../../src/protocols/kafka/listener/admin/configs/topic-configs.js";
-import { ALL_CODECS } from "../../test/protocols/kafka/protocol/generated/all-codecs.js";
-import { code, type Page, page, table } from "./page.js";
+import { SHARE_CONFIGS } from "../../src/base/queues/share-configs.ts";
+import { SHARE_DEFAULTS } from "../../src/base/queues/share-settings.ts";
+import { TOPIC_CONFIGS } from "../../src/protocols/kafka/listener/admin/configs/topic-configs.ts";
+import { ALL_CODECS } from "../../test/protocols/kafka/protocol/generated/all-codecs.ts";
+import { code, type Page, page, table } from "./page.ts";
 
 const requests = (): string[] => [
   "## Requests",

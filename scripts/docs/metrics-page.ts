@@ -1,9 +1,9 @@
 /** The manual's tables of problems, alerts and metrics. */
-import { installedMetrics } from "../../src/installed/metrics.js";
-import { type ProblemKind, severities } from "../../src/server/statistics/problems/problem.js";
-import { alertRules } from "../../test/deploy/alert-scenario.js";
-import { code, type Page, page, table } from "./page.js";
-import { PROBLEM_TEXTS } from "./problem-texts.js";
+import { installedMetrics } from "../../src/installed/metrics.ts";
+import { type ProblemKind, severities } from "../../src/server/statistics/problems/problem.ts";
+import { alertRules } from "../../test/deploy/alert-scenario.ts";
+import { code, type Page, page, table } from "./page.ts";
+import { PROBLEM_TEXTS } from "./problem-texts.ts";
 
 const problems = (): string[] => [
   "## Problems",

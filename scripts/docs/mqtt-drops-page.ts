@@ -1,6 +1,6 @@
 /** The manual's table of the reasons for which a broker drops an MQTT message. */
 import { existsSync } from "node:fs";
-import { code, type Page, page, table } from "./page.js";
+import { code, type Page, page, table } from "./page.ts";
 
 interface Losses {
   readonly DROP_REASONS: readonly string[];
@@ -8,7 +8,7 @@ interface Losses {
 }
 
 /** The table is looked up, because a build can omit MQTT. */
-const FILE = new URL("../../src/protocols/mqtt/model/losses.js", import.meta.url);
+const FILE = new URL("../../src/protocols/mqtt/model/losses.ts", import.meta.url);
 const losses: Losses | undefined = existsSync(FILE) ? await import(FILE.href) : undefined;
 
 /** Returns no page in a build without MQTT. */

@@ -1,6 +1,6 @@
-import { systemClock } from "../../src/base/system-ports.js";
-import { createRoutes, openApiOf } from "../../src/console/v1/openapi.js";
-import type { Page } from "./page.js";
+import { systemClock } from "../../src/base/system-ports.ts";
+import { createRoutes, openApiOf } from "../../src/console/v1/openapi.ts";
+import type { Page } from "./page.ts";
 
 export const openApiPage = (): Page => ({
   path: "docs/reference/openapi.json",

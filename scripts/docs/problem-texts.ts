@@ -1,5 +1,5 @@
 /** The manual's explanation of each kind of problem. */
-import type { ProblemKind } from "../../src/server/statistics/problems/problem.js";
+import type { ProblemKind } from "../../src/server/statistics/problems/problem.ts";
 
 interface ProblemText {
   readonly meaning: string;

@@ -1,9 +1,9 @@
-import { features } from "../../src/base/feature-level.js";
-import { nodeId } from "../../src/base/ids.js";
-import type { Obstacle, ObstacleReason } from "../../src/core/cluster/rebuild/absence.js";
-import * as obstacles from "../../src/core/cluster/rebuild/obstacles.js";
-import type { StrandedReason } from "../../src/core/cluster/rebuild/plan-rebuild.js";
-import { code, type Page, page, table } from "./page.js";
+import { features } from "../../src/base/feature-level.ts";
+import { nodeId } from "../../src/base/ids.ts";
+import type { Obstacle, ObstacleReason } from "../../src/core/cluster/rebuild/absence.ts";
+import * as obstacles from "../../src/core/cluster/rebuild/obstacles.ts";
+import type { StrandedReason } from "../../src/core/cluster/rebuild/plan-rebuild.ts";
+import { code, type Page, page, table } from "./page.ts";
 
 const ABSENT = nodeId(2);
 const OTHER = nodeId(3);

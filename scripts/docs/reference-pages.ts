@@ -3,20 +3,20 @@
  * protocol omits its settings and metrics.
  */
 
-import { clientOptionsPage } from "./client-options-page.js";
-import { commandsPage } from "./commands-page.js";
-import { differencesPage } from "./differences-page.js";
-import { errorsPage } from "./errors-page.js";
-import { featureLevelsPage } from "./feature-levels-page.js";
-import { kafkaRequestsPage } from "./kafka-requests-page.js";
-import { metricsPage } from "./metrics-page.js";
-import { mqttDropsPages } from "./mqtt-drops-page.js";
-import { openApiPage } from "./openapi-page.js";
-import type { Page } from "./page.js";
-import { rebuildObstaclesPage } from "./rebuild-obstacles-page.js";
-import { settingsPage } from "./settings-page.js";
-import { storedStatePage } from "./stored-state-page.js";
-import { trustPage } from "./trust-page.js";
+import { clientOptionsPage } from "./client-options-page.ts";
+import { commandsPage } from "./commands-page.ts";
+import { differencesPage } from "./differences-page.ts";
+import { errorsPage } from "./errors-page.ts";
+import { featureLevelsPage } from "./feature-levels-page.ts";
+import { kafkaRequestsPage } from "./kafka-requests-page.ts";
+import { metricsPage } from "./metrics-page.ts";
+import { mqttDropsPages } from "./mqtt-drops-page.ts";
+import { openApiPage } from "./openapi-page.ts";
+import type { Page } from "./page.ts";
+import { rebuildObstaclesPage } from "./rebuild-obstacles-page.ts";
+import { settingsPage } from "./settings-page.ts";
+import { storedStatePage } from "./stored-state-page.ts";
+import { trustPage } from "./trust-page.ts";
 
 export const referencePages = (): Page[] => [
   trustPage(),

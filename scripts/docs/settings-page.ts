@@ -1,9 +1,9 @@
 /** The manual's tables of the settings of brokers, topics and queue groups. */
-import { settings } from "../../src/node/settings.js";
-import type { Shape } from "../../src/tools/cluster-file/format/shapes.js";
-import { queueGroups } from "../../src/tools/cluster-file/sections/queue-groups.js";
-import { topics } from "../../src/tools/cluster-file/sections/topics.js";
-import { code, type Page, page, table } from "./page.js";
+import { settings } from "../../src/node/settings.ts";
+import type { Shape } from "../../src/tools/cluster-file/format/shapes.ts";
+import { queueGroups } from "../../src/tools/cluster-file/sections/queue-groups.ts";
+import { topics } from "../../src/tools/cluster-file/sections/topics.ts";
+import { code, type Page, page, table } from "./page.ts";
 
 /** The part of JSON Schema that the shapes of a cluster file use. */
 interface Schema {

@@ -1,7 +1,7 @@
 import { posix } from "node:path";
-import { stateKinds } from "../../src/installed/state-kinds.js";
-import type { StateKind } from "../../src/tools/state-kinds/state-kind.js";
-import { type Page, page, table } from "./page.js";
+import { stateKinds } from "../../src/installed/state-kinds.ts";
+import type { StateKind } from "../../src/tools/state-kinds/state-kind.ts";
+import { type Page, page, table } from "./page.ts";
 
 /** The links in the title of a kind are relative to this page. */
 const BACKUP_REFERENCE = "docs/reference/backup.md";

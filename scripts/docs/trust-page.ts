@@ -1,6 +1,6 @@
 /** The manual's table of long suites. The rest of its page is written by hand. */
-import { SUITES } from "../suite/suites.js";
-import { code, type Page, pageWithTable, table } from "./page.js";
+import { SUITES } from "../suite/suites.ts";
+import { code, type Page, pageWithTable, table } from "./page.ts";
 
 const PLACE = { path: "docs/start/trust.md", source: "scripts/suite/suites.ts" };
 

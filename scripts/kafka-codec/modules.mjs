@@ -125,4 +125,4 @@ const brokerFolderOf = (name) => (HAND_WRITTEN.includes(name) ? FOR_TESTS : BROK
 const kebabCase = (name) => name.replace(/(?<=.)[A-Z]/g, "-$&").toLowerCase();
 
 /** @param {string} folder @param {string} file */
-const importPath = (folder, file) => `${posix.relative(folder, file).replace(/^(?!\.)/, "./")}.js`;
+const importPath = (folder, file) => `${posix.relative(folder, file).replace(/^(?!\.)/, "./")}.ts`;

@@ -1,5 +1,5 @@
 // Functions for all scripts. They are in JavaScript and use no packages, because they run before dependencies are
-// installed and code is compiled.
+// installed, and must be able to refuse an older Node.
 import { execFile, spawnSync } from "node:child_process";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -74,6 +74,14 @@ function scriptOf(name) {
     if (bin?.[name] !== undefined && folder.lastIndexOf("node_modules") === 0) return join(root, folder, bin[name]);
   }
   throw new Error(`no package in package-lock.json has the program ${name}`);
+}
+
+/** Ends the process if this Node is older than package.json allows. */
+export function requireNode() {
+  const major = Number(readManifest().engines.node.replace(">=", ""));
+  if (Number.parseInt(process.versions.node, 10) >= major) return;
+  console.error(`Quire needs Node ${major} or later; this is Node ${process.versions.node}`);
+  process.exit(1);
 }
 
 /** Installs the dependencies in the lockfile, unless that was done after its last change. */

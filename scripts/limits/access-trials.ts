@@ -1,10 +1,10 @@
 /** The limits of users, rules and quotas. All are listed, and a hundred are used by a client that logs in. */
 import assert from "node:assert/strict";
-import { accessLimits } from "../../src/base/limits.js";
-import { connect } from "../../src/client/index.js";
-import type { Cluster } from "../bench/cluster.js";
-import { forEachNumber } from "../bench/scenario.js";
-import { AT_ONCE, samplesOf, type Trials } from "./trial.js";
+import { accessLimits } from "../../src/base/limits.ts";
+import { connect } from "../../src/client/index.ts";
+import type { Cluster } from "../bench/cluster.ts";
+import { forEachNumber } from "../bench/scenario.ts";
+import { AT_ONCE, samplesOf, type Trials } from "./trial.ts";
 
 /** The benchmark's own client has no credentials, and may do everything. */
 const flags = ["--auth-mode=optional", "--auth-allow-plaintext=true"];

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ChannelModel, type ConfirmChannel, connect } from "amqplib";
-import { limits, queueLimits } from "../../src/base/limits.js";
-import { amqpLimits, temporaryLimits } from "../../src/protocols/amqp/model/amqp-limits.js";
-import type { Cluster } from "../bench/cluster.js";
-import { BODY, QUORUM } from "../bench/loads/amqp-channels.js";
-import { forEachNumber } from "../bench/scenario.js";
-import { AT_ONCE, numbersBelow, type Trials } from "./trial.js";
+import { limits, queueLimits } from "../../src/base/limits.ts";
+import { amqpLimits, temporaryLimits } from "../../src/protocols/amqp/model/amqp-limits.ts";
+import type { Cluster } from "../bench/cluster.ts";
+import { BODY, QUORUM } from "../bench/loads/amqp-channels.ts";
+import { forEachNumber } from "../bench/scenario.ts";
+import { AT_ONCE, numbersBelow, type Trials } from "./trial.ts";
 
 /** The elections in parked queues share their syncs only if they happen together. */
 const QUEUES_PER_CONFIRM = 10;

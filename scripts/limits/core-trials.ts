@@ -1,11 +1,11 @@
 /** The limits of topics, groups, producers and jobs. */
 import assert from "node:assert/strict";
-import { kafkaGroupLimits, limits, queueLimits, transactionLimits } from "../../src/base/limits.js";
-import { KAFKA_GROUPS_PARTITIONS } from "../../src/base/topics/coordinator-topic.js";
-import { connect, type SendOptions } from "../../src/client/index.js";
-import type { Cluster } from "../bench/cluster.js";
-import { forEachNumber } from "../bench/scenario.js";
-import { AT_ONCE, numbersBelow, samplesOf, type Trials } from "./trial.js";
+import { kafkaGroupLimits, limits, queueLimits, transactionLimits } from "../../src/base/limits.ts";
+import { KAFKA_GROUPS_PARTITIONS } from "../../src/base/topics/coordinator-topic.ts";
+import { connect, type SendOptions } from "../../src/client/index.ts";
+import type { Cluster } from "../bench/cluster.ts";
+import { forEachNumber } from "../bench/scenario.ts";
+import { AT_ONCE, numbersBelow, samplesOf, type Trials } from "./trial.ts";
 
 const DAY_MS = 86_400_000;
 const SENDS_AT_ONCE = 500;

@@ -1,6 +1,6 @@
 /** Compares the costs of a trial at two sizes. */
-import { formatNumber, formatRounds } from "../bench/rounds.js";
-import type { Figures } from "../bench/scenario.js";
+import { formatNumber, formatRounds } from "../bench/rounds.ts";
+import type { Figures } from "../bench/scenario.ts";
 
 /** What some objects have cost. The amounts are those of all objects and brokers, by the name of the step. */
 export interface Costs {

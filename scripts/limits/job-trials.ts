@@ -1,9 +1,9 @@
 /** The limits of priorities, ordered keys, tenants and flows. */
 import assert from "node:assert/strict";
-import { queueLimits } from "../../src/base/limits.js";
-import { flowLimits } from "../../src/base/queues/flow-link.js";
-import type { Topic, WorkOptions } from "../../src/client/index.js";
-import { numbersBelow, samplesOf, type Trials } from "./trial.js";
+import { queueLimits } from "../../src/base/limits.ts";
+import { flowLimits } from "../../src/base/queues/flow-link.ts";
+import type { Topic, WorkOptions } from "../../src/client/index.ts";
+import { numbersBelow, samplesOf, type Trials } from "./trial.ts";
 
 const PRIORITIZED_JOBS = 1_000_000;
 const ORDERED_KEYS = 200_000;

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import kafkajs, { type EachMessagePayload } from "kafkajs";
-import { kafkaGroupLimits, transactionLimits } from "../../src/base/limits.js";
-import { COORDINATOR_PARTITIONS } from "../../src/base/topics/coordinator-topic.js";
-import type { Cluster } from "../bench/cluster.js";
-import { forEachNumber } from "../bench/scenario.js";
-import { AT_ONCE, numbersBelow, type Trials } from "./trial.js";
+import { kafkaGroupLimits, transactionLimits } from "../../src/base/limits.ts";
+import { COORDINATOR_PARTITIONS } from "../../src/base/topics/coordinator-topic.ts";
+import type { Cluster } from "../bench/cluster.ts";
+import { forEachNumber } from "../bench/scenario.ts";
+import { AT_ONCE, numbersBelow, type Trials } from "./trial.ts";
 
 const PATIENCE_MS = 120_000;
 const POLL_MS = 100;

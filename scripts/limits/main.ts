@@ -6,17 +6,17 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
-import { ExitCode } from "../../src/cli/command-line/exit-codes.js";
-import { interruption } from "../../src/cli/command-line/signals.js";
-import { print, printMessage } from "../../src/cli/output/print.js";
-import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.js";
-import { BROKERS } from "../bench/cluster.js";
-import { describeMachine } from "../bench/manual-table.js";
-import { formatNumber } from "../bench/rounds.js";
-import { formatCosts } from "./costs.js";
-import { fullSizeOf } from "./trial.js";
-import type { ClusterCosts, TrialCalls } from "./trial-program.js";
-import { TRIALS } from "./trials.js";
+import { ExitCode } from "../../src/cli/command-line/exit-codes.ts";
+import { interruption } from "../../src/cli/command-line/signals.ts";
+import { print, printMessage } from "../../src/cli/output/print.ts";
+import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.ts";
+import { BROKERS } from "../bench/cluster.ts";
+import { describeMachine } from "../bench/manual-table.ts";
+import { formatNumber } from "../bench/rounds.ts";
+import { formatCosts } from "./costs.ts";
+import { fullSizeOf } from "./trial.ts";
+import type { ClusterCosts, TrialCalls } from "./trial-program.ts";
+import { TRIALS } from "./trials.ts";
 
 const SMOKE_COUNT = 3;
 
@@ -65,7 +65,7 @@ async function tryOnNewCluster(title: string, counts: ReadonlyMap<string, number
   const startMs = performance.now();
   const worker = new WorkerProcess<TrialCalls, string>({
     name: title,
-    program: fileURLToPath(new URL("trial-program.js", import.meta.url)),
+    program: fileURLToPath(new URL("trial-program.ts", import.meta.url)),
     environment: { TMPDIR: folder },
     onNotice(begun) {
       step = begun;

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { mappingLimits } from "../../src/protocols/mqtt/model/mapping.js";
-import { mqttLimits } from "../../src/protocols/mqtt/model/mqtt-limits.js";
-import { retainedLimits } from "../../src/protocols/mqtt/state/retained/retained-limits.js";
-import type { Cluster } from "../bench/cluster.js";
-import { Device, encodeMessage } from "../bench/loads/mqtt-device.js";
-import type { MqttCalls } from "../bench/loads/mqtt-program.js";
-import { startWorker } from "../bench/programs.js";
-import { forEachNumber } from "../bench/scenario.js";
-import { AT_ONCE, numbersBelow, samplesOf, type Trials } from "./trial.js";
+import { mappingLimits } from "../../src/protocols/mqtt/model/mapping.ts";
+import { mqttLimits } from "../../src/protocols/mqtt/model/mqtt-limits.ts";
+import { retainedLimits } from "../../src/protocols/mqtt/state/retained/retained-limits.ts";
+import type { Cluster } from "../bench/cluster.ts";
+import { Device, encodeMessage } from "../bench/loads/mqtt-device.ts";
+import type { MqttCalls } from "../bench/loads/mqtt-program.ts";
+import { startWorker } from "../bench/programs.ts";
+import { forEachNumber } from "../bench/scenario.ts";
+import { AT_ONCE, numbersBelow, samplesOf, type Trials } from "./trial.ts";
 
 /** The manual's estimate. The limit itself is in bytes. */
 const SESSIONS = 5_000_000;
@@ -18,7 +18,7 @@ const PORTS_PER_LOCAL_ADDRESS = 14_000;
 
 const addressesOf = ({ local }: Cluster): readonly string[] => local.listenerAddresses("mqtt");
 const startDevices = () =>
-  startWorker<MqttCalls>(new URL("../bench/loads/mqtt-program.js", import.meta.url), "devices");
+  startWorker<MqttCalls>(new URL("../bench/loads/mqtt-program.ts", import.meta.url), "devices");
 
 const open = (cluster: Cluster, clientId: string, options: { isLasting?: true; localAddress?: string } = {}) =>
   new Device({ address: addressesOf(cluster)[0] ?? "", clientId, ...options }).connected();

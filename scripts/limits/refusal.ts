@@ -1,6 +1,6 @@
 /** The last step of a trial, which goes past the limit. */
 import assert from "node:assert/strict";
-import { fullSizeOf, type Population, type Trial } from "./trial.js";
+import { fullSizeOf, type Population, type Trial } from "./trial.ts";
 
 /** A slower refusal has waited for a timeout. */
 const REFUSAL_MS_MAX = 5_000;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Producer } from "rocketmq-client-nodejs";
-import { halfLimits } from "../../src/protocols/rocketmq/state/half-messages-port.js";
-import type { Cluster } from "../bench/cluster.js";
-import { forEachNumber } from "../bench/scenario.js";
-import { AT_ONCE, type Trials } from "./trial.js";
+import { halfLimits } from "../../src/protocols/rocketmq/state/half-messages-port.ts";
+import type { Cluster } from "../bench/cluster.ts";
+import { forEachNumber } from "../bench/scenario.ts";
+import { AT_ONCE, type Trials } from "./trial.ts";
 
 const DELAYED_MESSAGES = 1_000_000;
 const DAY_MS = 86_400_000;

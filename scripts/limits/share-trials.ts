@@ -1,19 +1,19 @@
 /** The limits of Kafka's share groups. No client library for Node has share consumers, so this uses the wire client. */
 import assert from "node:assert/strict";
-import { systemClock } from "../../src/base/system-ports.js";
+import { systemClock } from "../../src/base/system-ports.ts";
 import {
   SESSIONS_MAX,
   SESSIONS_PER_CONNECTION_MAX,
-} from "../../src/protocols/kafka/listener/share-groups/share-sessions.js";
-import { ShareAcknowledgeClient } from "../../src/protocols/kafka/tools/wire-client/generated/share-acknowledge.js";
-import { ShareFetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/share-fetch.js";
-import { ShareGroupHeartbeatClient } from "../../src/protocols/kafka/tools/wire-client/generated/share-group-heartbeat.js";
-import { atCoordinator } from "../../src/protocols/kafka/tools/wire-client/group-offsets.js";
-import { type KafkaAccess, KafkaBrokers } from "../../src/protocols/kafka/tools/wire-client/kafka-brokers.js";
-import { KafkaCluster } from "../../src/protocols/kafka/tools/wire-client/kafka-cluster.js";
-import { succeeded } from "../../src/protocols/kafka/tools/wire-client/kafka-error.js";
-import { forEachNumber } from "../bench/scenario.js";
-import { AT_ONCE, numbersBelow, type Trials } from "./trial.js";
+} from "../../src/protocols/kafka/listener/share-groups/share-sessions.ts";
+import { ShareAcknowledgeClient } from "../../src/protocols/kafka/tools/wire-client/generated/share-acknowledge.ts";
+import { ShareFetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/share-fetch.ts";
+import { ShareGroupHeartbeatClient } from "../../src/protocols/kafka/tools/wire-client/generated/share-group-heartbeat.ts";
+import { atCoordinator } from "../../src/protocols/kafka/tools/wire-client/group-offsets.ts";
+import { type KafkaAccess, KafkaBrokers } from "../../src/protocols/kafka/tools/wire-client/kafka-brokers.ts";
+import { KafkaCluster } from "../../src/protocols/kafka/tools/wire-client/kafka-cluster.ts";
+import { succeeded } from "../../src/protocols/kafka/tools/wire-client/kafka-error.ts";
+import { forEachNumber } from "../bench/scenario.ts";
+import { AT_ONCE, numbersBelow, type Trials } from "./trial.ts";
 
 /** It has one partition, so all sessions are on one broker. */
 const TOPIC = "shared-by-sessions";

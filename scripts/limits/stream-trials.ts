@@ -1,14 +1,14 @@
 /** The limits of the port for gRPC clients. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { limits } from "../../src/base/limits.js";
-import { openBidi, openServerStream } from "../../src/wire/call.js";
-import { dial } from "../../src/wire/channel/grpc-channel.js";
-import { clientChannelOptions } from "../../src/wire/channel-options.js";
-import { fetchService, produceService } from "../../src/wire/services.js";
-import type { Cluster } from "../bench/cluster.js";
-import { forEachNumber } from "../bench/scenario.js";
-import { AT_ONCE, type Trials } from "./trial.js";
+import { limits } from "../../src/base/limits.ts";
+import { openBidi, openServerStream } from "../../src/wire/call.ts";
+import { dial } from "../../src/wire/channel/grpc-channel.ts";
+import { clientChannelOptions } from "../../src/wire/channel-options.ts";
+import { fetchService, produceService } from "../../src/wire/services.ts";
+import type { Cluster } from "../bench/cluster.ts";
+import { forEachNumber } from "../bench/scenario.ts";
+import { AT_ONCE, type Trials } from "./trial.ts";
 
 /** The trial's own client has some connections to the broker. */
 const OWN_CONNECTIONS_MAX = 20;

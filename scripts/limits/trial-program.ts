@@ -1,14 +1,14 @@
 /** The process of one cluster with its trials. Everything that it starts ends with it. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { sumOf } from "../../src/base/algorithms/sum-of.js";
-import { untilComplete } from "../../src/cli/status/until-complete.js";
-import { notifyParent, serveParent } from "../../src/tools/bench/workers/worker-process.js";
-import { buildIn, ROOT } from "../bench/builds.js";
-import { type Cluster, startCluster } from "../bench/cluster.js";
-import { folderSize, readHoldings } from "../bench/holdings.js";
-import type { Costs } from "./costs.js";
-import { goPastLimit } from "./refusal.js";
-import { TRIALS } from "./trials.js";
+import { sumOf } from "../../src/base/algorithms/sum-of.ts";
+import { untilComplete } from "../../src/cli/status/until-complete.ts";
+import { notifyParent, serveParent } from "../../src/tools/bench/workers/worker-process.ts";
+import { buildIn, ROOT } from "../bench/builds.ts";
+import { type Cluster, startCluster } from "../bench/cluster.ts";
+import { folderSize, readHoldings } from "../bench/holdings.ts";
+import type { Costs } from "./costs.ts";
+import { goPastLimit } from "./refusal.ts";
+import { TRIALS } from "./trials.ts";
 
 /** Lets the probes see the pause of their own collection before the next step begins. */
 const PAUSE_MS = 100;

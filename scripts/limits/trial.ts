@@ -1,4 +1,4 @@
-import type { Cluster } from "../bench/cluster.js";
+import type { Cluster } from "../bench/cluster.ts";
 
 /** The objects of a trial in one cluster. */
 export interface Population {

@@ -1,13 +1,13 @@
-import { ACCESS_TRIALS } from "./access-trials.js";
-import { AMQP_TRIALS } from "./amqp-trials.js";
-import { CORE_TRIALS } from "./core-trials.js";
-import { JOB_TRIALS } from "./job-trials.js";
-import { KAFKA_TRIALS } from "./kafka-trials.js";
-import { MQTT_TRIALS } from "./mqtt-trials.js";
-import { ROCKETMQ_TRIALS } from "./rocketmq-trials.js";
-import { SHARE_TRIALS } from "./share-trials.js";
-import { STREAM_TRIALS } from "./stream-trials.js";
-import type { Trial } from "./trial.js";
+import { ACCESS_TRIALS } from "./access-trials.ts";
+import { AMQP_TRIALS } from "./amqp-trials.ts";
+import { CORE_TRIALS } from "./core-trials.ts";
+import { JOB_TRIALS } from "./job-trials.ts";
+import { KAFKA_TRIALS } from "./kafka-trials.ts";
+import { MQTT_TRIALS } from "./mqtt-trials.ts";
+import { ROCKETMQ_TRIALS } from "./rocketmq-trials.ts";
+import { SHARE_TRIALS } from "./share-trials.ts";
+import { STREAM_TRIALS } from "./stream-trials.ts";
+import type { Trial } from "./trial.ts";
 
 export const TRIALS: ReadonlyMap<string, Trial> = new Map(
   Object.entries({

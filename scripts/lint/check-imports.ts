@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join, posix, sep } from "node:path";
 import { parseSync, Visitor } from "oxc-parser";
-import { type ImportRow, readImportTable } from "./import-table.js";
+import { type ImportRow, readImportTable } from "./import-table.ts";
 
 interface Import {
   readonly specifier: string;
@@ -47,7 +47,7 @@ function isAllowed(
 ): boolean {
   if (!specifier.startsWith("."))
     return forbiddenPackages !== "all" && !forbiddenPackages.some((name) => isWithin(specifier, name));
-  const target = posix.join(posix.dirname(file), specifier).replace(/\.js$/, ".ts");
+  const target = posix.join(posix.dirname(file), specifier);
   const own = file.split("/")[folder.split("/").indexOf("*")] ?? "*";
   const paths = [folder, ...allowed, ...(isType ? allowedTypes : [])];
   return paths.some((path) => isWithin(target, path.replace("*", own)));

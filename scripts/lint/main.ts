@@ -1,10 +1,10 @@
 /** The step "imports" of `npm run check`, which also checks comparisons of terms, and two rules of style. */
 
-import { checkComments } from "./check-comments.js";
-import { checkImports } from "./check-imports.js";
-import { checkLineSavers } from "./check-line-savers.js";
-import { checkLists, LISTS } from "./check-lists.js";
-import { checkTerms } from "./check-terms.js";
+import { checkComments } from "./check-comments.ts";
+import { checkImports } from "./check-imports.ts";
+import { checkLineSavers } from "./check-line-savers.ts";
+import { checkLists, LISTS } from "./check-lists.ts";
+import { checkTerms } from "./check-terms.ts";
 
 const problems = [
   ...checkImports("src"),

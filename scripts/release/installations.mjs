@@ -37,5 +37,5 @@ export function installWithPnpm(work, { client, quire }) {
  *   test/release/check-installed.ts
  */
 export function checkInstalled(node, installations) {
-  run(node, ["--test-reporter=spec", "dist/test/release/check-installed.js", JSON.stringify(installations)]);
+  run(node, ["--test-reporter=spec", "test/release/check-installed.ts", JSON.stringify(installations)]);
 }

@@ -2,11 +2,11 @@
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { declarationsOf } from "../build/declarations.mjs";
 import { write } from "../build/files.mjs";
 import { libraryFiles } from "../build/libraries.mjs";
 import { packageCode } from "../build/package-code.mjs";
 import { publicDeclarations } from "../build/public-declarations.mjs";
-import { declarationsOf } from "../build/typescript.mjs";
 import { readManifest, root, run } from "../lib/project.mjs";
 
 const CLIENT_NAME = "quiremq-client";

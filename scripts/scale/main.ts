@@ -4,8 +4,8 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
-import { ScaledBroker } from "./scaled-broker.js";
-import { type Step, stepsOf } from "./steps.js";
+import { ScaledBroker } from "./scaled-broker.ts";
+import { type Step, stepsOf } from "./steps.ts";
 
 const { brokers, partitions } = yargs(hideBin(process.argv))
   .usage("npm run scale -- [options]\n\nMeasures the control plane of a large cluster.")

@@ -2,18 +2,18 @@
  * The controller of a large cluster, with the real control plane. Its replicas have no logs, a command commits at once,
  * and the other brokers exist only as their registrations, links and announcements.
  */
-import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
-import { logIndex, METADATA_REPLICA_SET, type NodeId, nodeId, type ReplicaSetId, term } from "../../src/base/ids.js";
-import { silentLogger } from "../../src/base/ports.js";
-import { Scheduler } from "../../src/base/scheduler/scheduler.js";
-import { systemClock as clock, systemRandom as random } from "../../src/base/system-ports.js";
-import { createController } from "../../src/core/cluster/controller/controller.js";
-import { makeFoundingRecord } from "../../src/core/cluster/formation/cluster-membership.js";
-import { LocalView } from "../../src/core/cluster/local-view.js";
-import { Reconciler } from "../../src/core/cluster/reconciler.js";
-import type { BrokerInfo, Leadership, TopicSettings } from "../../src/core/cluster/view.js";
-import type { Frame, Replica, ReplicaManager } from "../../src/core/replica/replica-ports.js";
-import { createMetadata } from "../../src/node/state-machines.js";
+import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.ts";
+import { logIndex, METADATA_REPLICA_SET, type NodeId, nodeId, type ReplicaSetId, term } from "../../src/base/ids.ts";
+import { silentLogger } from "../../src/base/ports.ts";
+import { Scheduler } from "../../src/base/scheduler/scheduler.ts";
+import { systemClock as clock, systemRandom as random } from "../../src/base/system-ports.ts";
+import { createController } from "../../src/core/cluster/controller/controller.ts";
+import { makeFoundingRecord } from "../../src/core/cluster/formation/cluster-membership.ts";
+import { LocalView } from "../../src/core/cluster/local-view.ts";
+import { Reconciler } from "../../src/core/cluster/reconciler.ts";
+import type { BrokerInfo, Leadership, TopicSettings } from "../../src/core/cluster/view.ts";
+import type { Frame, Replica, ReplicaManager } from "../../src/core/replica/replica-ports.ts";
+import { createMetadata } from "../../src/node/state-machines.ts";
 
 export const SETTINGS: TopicSettings = {
   retentionMs: 604_800_000,

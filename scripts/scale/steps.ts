@@ -1,10 +1,10 @@
 /** What happens to a large cluster, in order. Half of its partitions are bound AMQP queues, and half are in topics. */
-import { type NodeId, nodeId, type ReplicaSetId } from "../../src/base/ids.js";
-import { runSliced } from "../../src/base/scheduler/sliced.js";
-import { systemRandom } from "../../src/base/system-ports.js";
-import { planBalance } from "../../src/core/cluster/balance/plan-balance.js";
-import { candidatesFor, place } from "../../src/core/cluster/controller/placement.js";
-import { type ScaledBroker, SETTINGS } from "./scaled-broker.js";
+import { type NodeId, nodeId, type ReplicaSetId } from "../../src/base/ids.ts";
+import { runSliced } from "../../src/base/scheduler/sliced.ts";
+import { systemRandom } from "../../src/base/system-ports.ts";
+import { planBalance } from "../../src/core/cluster/balance/plan-balance.ts";
+import { candidatesFor, place } from "../../src/core/cluster/controller/placement.ts";
+import { type ScaledBroker, SETTINGS } from "./scaled-broker.ts";
 
 export interface Step {
   readonly name: string;

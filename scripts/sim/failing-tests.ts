@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { compiledFiles, testFilesIn, writeProgram } from "../test/group-program.js";
+import { locatedFiles, testFilesIn, writeProgram } from "../test/group-program.ts";
 
 /** A mistake may stop a test from ever ending. No test that is left to find a mistake takes nearly as long. */
 const TIMEOUT_MS_PER_FILE = 240_000;
@@ -16,7 +16,7 @@ export async function failsTests(folder: string, part: string): Promise<boolean>
   // A test that is killed cannot remove its files.
   const scratch = mkdtempSync(join(tmpdir(), "quire-mutant-"));
   try {
-    const group = { files: compiledFiles(folder, files), timeoutMsPerFile: TIMEOUT_MS_PER_FILE };
+    const group = { files: locatedFiles(folder, files), timeoutMsPerFile: TIMEOUT_MS_PER_FILE };
     const tests = spawn(process.execPath, ["--test-reporter=tap", writeProgram(scratch, group)], {
       // The ordinary cases must find a mistake. All cases of a release would take longer than the timeout.
       env: { ...process.env, TMPDIR: scratch, TEST_THOROUGH: undefined },

@@ -2,16 +2,16 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import yargs, { type Options } from "yargs";
 import { hideBin } from "yargs/helpers";
-import { suggestions } from "../../src/base/text/suggest.js";
-import type { Violation } from "../../test/simulation/checkers/violation.js";
-import { BUG_SEEDS } from "../../test/simulation/run/bug-seeds.js";
-import { ClusterSimulation } from "../../test/simulation/run/cluster-simulation.js";
-import { coverageOf } from "../../test/simulation/run/mix/coverage.js";
-import { MIX_NAMES } from "../../test/simulation/run/mix/draw-mix.js";
-import { canMeet } from "../../test/simulation/run/mix/draw-names.js";
-import { shrink } from "../../test/simulation/run/mix/shrink.js";
-import { simulatedClients } from "../../test/simulation/run/simulated-clients.js";
-import { runSeeds, seedsFrom } from "./run-seeds.js";
+import { suggestions } from "../../src/base/text/suggest.ts";
+import type { Violation } from "../../test/simulation/checkers/violation.ts";
+import { BUG_SEEDS } from "../../test/simulation/run/bug-seeds.ts";
+import { ClusterSimulation } from "../../test/simulation/run/cluster-simulation.ts";
+import { coverageOf } from "../../test/simulation/run/mix/coverage.ts";
+import { MIX_NAMES } from "../../test/simulation/run/mix/draw-mix.ts";
+import { canMeet } from "../../test/simulation/run/mix/draw-names.ts";
+import { shrink } from "../../test/simulation/run/mix/shrink.ts";
+import { simulatedClients } from "../../test/simulation/run/simulated-clients.ts";
+import { runSeeds, seedsFrom } from "./run-seeds.ts";
 import {
   CLIENTS,
   coverageText,
@@ -21,7 +21,7 @@ import {
   type Total,
   WORKLOADS,
   workloadsOf,
-} from "./seed-report.js";
+} from "./seed-report.ts";
 
 const HELP = `Runs whole clusters with their clients in simulated time. A seed determines everything that happens in a run.
 

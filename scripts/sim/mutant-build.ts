@@ -1,8 +1,8 @@
 import { linkSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { Edit, Mutant } from "../../test/simulation/mutants/mutant.js";
-import { mutate } from "../../test/support/mutate.js";
+import type { Edit, Mutant } from "../../test/simulation/mutants/mutant.ts";
+import { mutate } from "../../test/support/mutate.ts";
 
 /** The folder of the correct build. */
 export const BUILT = fileURLToPath(new URL("../..", import.meta.url)).replace(/[/\\]$/, "");

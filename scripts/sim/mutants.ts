@@ -1,12 +1,12 @@
 import { execFileSync } from "node:child_process";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
-import { ALL_MUTANTS } from "../../test/simulation/mutants/all-mutants.js";
-import { type Mutant, PARTS } from "../../test/simulation/mutants/mutant.js";
-import { failsTests } from "./failing-tests.js";
-import { BUILT, MutantBuild } from "./mutant-build.js";
-import { runSeeds, seedsFrom } from "./run-seeds.js";
-import { type Failure, workloadsOf } from "./seed-report.js";
+import { ALL_MUTANTS } from "../../test/simulation/mutants/all-mutants.ts";
+import { type Mutant, PARTS } from "../../test/simulation/mutants/mutant.ts";
+import { failsTests } from "./failing-tests.ts";
+import { BUILT, MutantBuild } from "./mutant-build.ts";
+import { runSeeds, seedsFrom } from "./run-seeds.ts";
+import { type Failure, workloadsOf } from "./seed-report.ts";
 
 const HELP = `Builds the code with one deliberate mistake at a time, and runs the simulation until it finds the mistake.
 A few mistakes are left to other tests, which are run instead.

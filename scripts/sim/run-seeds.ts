@@ -1,12 +1,13 @@
 import { fileURLToPath } from "node:url";
-import { showProgressBar } from "../../src/cli/output/progress-bar.js";
-import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.js";
-import type { PlanOptions } from "../../test/simulation/run/plan.js";
-import { addTally, emptyTally } from "../../test/simulation/run/tally.js";
-import type { Failure, Mode, Total } from "./seed-report.js";
-import type { SeedCalls, Task } from "./worker.js";
+import { showProgressBar } from "../../src/cli/output/progress-bar.ts";
+import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.ts";
+import type { PlanOptions } from "../../test/simulation/run/plan.ts";
+import { addTally, emptyTally } from "../../test/simulation/run/tally.ts";
+import { shareCompileCache } from "../lib/compile-cache.ts";
+import type { Failure, Mode, Total } from "./seed-report.ts";
+import type { SeedCalls, Task } from "./worker.ts";
 
-const WORKER = fileURLToPath(new URL("./worker.js", import.meta.url));
+const WORKER = fileURLToPath(new URL("./worker.ts", import.meta.url));
 
 export interface SeedsOptions extends Omit<Task, "mode" | "seed"> {
   /** They start in this order. */
@@ -19,7 +20,7 @@ export interface SeedsOptions extends Omit<Task, "mode" | "seed"> {
   readonly mode: (seed: number) => Mode;
   /** Whether to start no more seeds after a violation. */
   readonly stopAtFirst?: boolean;
-  /** Path of the program that runs the seeds. Default: `worker.js` of this build. */
+  /** Path of the program that runs the seeds. Default: `worker.ts` of this build. */
   readonly worker?: string;
 }
 
@@ -42,6 +43,7 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
       for (const seed of "endlessFrom" in seeds ? countFrom(seeds.endlessFrom) : seeds)
         yield { ...plan, ...variant, seed, mode: mode(seed) };
   }
+  shareCompileCache();
   const unstarted = tasks();
   let [done, violations] = [0, 0];
   const work = async (): Promise<void> => {

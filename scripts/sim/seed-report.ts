@@ -1,8 +1,8 @@
-import { plural } from "../../src/base/text/format.js";
-import { coverageOf, type Reach } from "../../test/simulation/run/mix/coverage.js";
-import type { Mode, PlanOptions } from "../../test/simulation/run/plan.js";
-import { simulatedClients } from "../../test/simulation/run/simulated-clients.js";
-import type { Tally } from "../../test/simulation/run/tally.js";
+import { plural } from "../../src/base/text/format.ts";
+import { coverageOf, type Reach } from "../../test/simulation/run/mix/coverage.ts";
+import type { Mode, PlanOptions } from "../../test/simulation/run/plan.ts";
+import { simulatedClients } from "../../test/simulation/run/simulated-clients.ts";
+import type { Tally } from "../../test/simulation/run/tally.ts";
 
 export type { Mode };
 

@@ -1,8 +1,8 @@
 /** The program of a process that runs seeds. */
-import { serveParent } from "../../src/tools/bench/workers/worker-process.js";
-import { ClusterSimulation } from "../../test/simulation/run/cluster-simulation.js";
-import type { PlanOptions } from "../../test/simulation/run/plan.js";
-import type { Tally } from "../../test/simulation/run/tally.js";
+import { serveParent } from "../../src/tools/bench/workers/worker-process.ts";
+import { ClusterSimulation } from "../../test/simulation/run/cluster-simulation.ts";
+import type { PlanOptions } from "../../test/simulation/run/plan.ts";
+import type { Tally } from "../../test/simulation/run/tally.ts";
 
 export interface Task extends PlanOptions {
   readonly seed: number;

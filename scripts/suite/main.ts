@@ -1,8 +1,8 @@
 /** The command `npm run suite`. It runs in the project's folder. */
 import { spawnSync } from "node:child_process";
-import { runsNamed, runsOf } from "./release-run.js";
-import { runRelease } from "./run-release.js";
-import { SUITES } from "./suites.js";
+import { runsNamed, runsOf } from "./release-run.ts";
+import { runRelease } from "./run-release.ts";
+import { SUITES } from "./suites.ts";
 
 const rowOf = (name: string, minutes: string, needs: string): string =>
   `${name.padEnd(19)}${minutes.padStart(7)}  ${needs}`.trimEnd();

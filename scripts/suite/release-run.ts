@@ -1,6 +1,6 @@
 /** Decides what a release still has to run, and describes its results. */
-import { table } from "../docs/page.js";
-import type { Suite } from "./suites.js";
+import { table } from "../docs/page.ts";
+import type { Suite } from "./suites.ts";
 
 /** The name of the steps of an ordinary `.ci/run`. */
 export const CI = "ci";

@@ -15,7 +15,7 @@ import {
   resultsTable,
   titleOf,
   type Version,
-} from "./release-run.js";
+} from "./release-run.ts";
 
 const FOLDER = join("dist", "suites");
 const RESULTS = join(FOLDER, "results.jsonl");

@@ -1,5 +1,5 @@
 /** The long suites. `.ci/run` has a function for each, which installs what it needs and runs it. */
-import { PARTS } from "../../test/simulation/mutants/mutant.js";
+import { PARTS } from "../../test/simulation/mutants/mutant.ts";
 
 export interface Suite {
   readonly name: string;
@@ -150,13 +150,6 @@ export const SUITES: readonly Suite[] = [
     needs: "root, Python, micromamba",
     folder: "test/deploy/artefacts",
     checks: "The image, Compose file, chart, Debian package and alerts work.",
-  },
-  {
-    name: "without_protocols",
-    minutes: 20,
-    needs: "micromamba",
-    folder: "src/protocols",
-    checks: "Quire builds and passes its tests without each protocol.",
   },
   {
     name: "bench",

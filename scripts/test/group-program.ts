@@ -1,17 +1,17 @@
-/** Finds the tests of a build, and writes the programs that run them. */
+/** Finds the tests, and writes the programs that run them. */
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Group } from "./run-group.js";
+import type { Group } from "./run-group.ts";
 
 /** Returns the paths of the source files, as a user types them. */
 export function testFilesIn(folder: string): string[] {
   return readdirSync(join(folder, "test"), { recursive: true, encoding: "utf8" })
-    .filter((file) => file.endsWith(".test.js"))
-    .map((file) => `test/${file.replaceAll("\\", "/").replace(/\.js$/, ".ts")}`);
+    .filter((file) => file.endsWith(".test.ts"))
+    .map((file) => `test/${file.replaceAll("\\", "/")}`);
 }
 
-export const compiledFiles = (folder: string, files: readonly string[]): Group["files"] =>
-  Object.fromEntries(files.map((file) => [file, join(folder, file.replace(/\.ts$/, ".js"))]));
+export const locatedFiles = (folder: string, files: readonly string[]): Group["files"] =>
+  Object.fromEntries(files.map((file) => [file, join(folder, file)]));
 
 /**
  * Writes the program that runs a group, and returns its path. The report shows that path if the process itself fails,
@@ -23,7 +23,7 @@ export function writeProgram(scratch: string, group: Group): string {
   mkdirSync(dirname(program), { recursive: true });
   writeFileSync(
     program,
-    `import { runGroup } from ${JSON.stringify(new URL("run-group.js", import.meta.url))};\n` +
+    `import { runGroup } from ${JSON.stringify(new URL("run-group.ts", import.meta.url))};\n` +
       `runGroup(${JSON.stringify(group)});\n`,
   );
   return program;

@@ -21,7 +21,7 @@ interface Declarations {
 }
 
 export interface Group {
-  /** The compiled file for each name in the report. */
+  /** The path of the file for each name in the report. */
   readonly files: Readonly<Record<string, string>>;
   readonly timeoutMsPerFile: number;
 }

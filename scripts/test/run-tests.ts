@@ -3,27 +3,28 @@ import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { run } from "node:test";
 import { fileURLToPath } from "node:url";
-import { withoutCloud } from "../../test/support/without-cloud.js";
-import { compiledFiles, testFilesIn, writeProgram } from "./group-program.js";
-import { groupsOf, isSlow } from "./groups.js";
-import { HEAVY_TESTS } from "./heavy-tests.js";
-import { TestReport } from "./test-report.js";
+import { withoutCloud } from "../../test/support/without-cloud.ts";
+import { shareCompileCache } from "../lib/compile-cache.ts";
+import { locatedFiles, testFilesIn, writeProgram } from "./group-program.ts";
+import { groupsOf, isSlow } from "./groups.ts";
+import { HEAVY_TESTS } from "./heavy-tests.ts";
+import { TestReport } from "./test-report.ts";
 
 export interface TestSelection {
   /** Runs only the files whose path contains one of these, if there are any. */
   readonly parts: readonly string[];
   readonly withSlow: boolean;
   /** Runs only the files that take too long for CI, or only the others. Default: both. */
-  readonly heavy?: "only" | "except";
+  readonly heavy?: "only" | "except" | undefined;
   /** Runs only the files that have more cases with `TEST_THOROUGH=1`, and sets it. */
   readonly isThorough?: boolean;
-  /** The folder that contains the compiled folder `test`. Default: `dist`. */
+  /** The folder that contains the folder `test`. Default: the project's. */
   readonly folder?: string;
   /** Only ends tests that hang. Default: 10 minutes, or 90 if `isThorough`, which multiplies the cases. */
   readonly timeoutMsPerFile?: number;
 }
 
-const DIST = fileURLToPath(new URL("../..", import.meta.url));
+const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** Many tests wait for timers or other processes, so one process for each core would leave the cores partly idle. */
 const PROCESSES = Math.min(availableParallelism() + 1, 8);
 
@@ -31,7 +32,7 @@ const PROCESSES = Math.min(availableParallelism() + 1, 8);
 const OF_LONG_SUITES = /\/(upgrade-from-0\.3|bench-restarts|bench-command|bench-profile)\./;
 
 /** A file has more cases if it reads the variable itself, or through a scenario with a fault at every step. */
-const hasMoreCases = (compiled: string): boolean => /TEST_THOROUGH|EveryStep\(/.test(readFileSync(compiled, "utf8"));
+const hasMoreCases = (path: string): boolean => /TEST_THOROUGH|EveryStep\(/.test(readFileSync(path, "utf8"));
 
 function chooseFiles(folder: string, { parts, withSlow, heavy, isThorough }: TestSelection): string[] {
   const files = testFilesIn(folder).filter(
@@ -40,13 +41,13 @@ function chooseFiles(folder: string, { parts, withSlow, heavy, isThorough }: Tes
       (withSlow || !isSlow(file)),
   );
   if (isThorough)
-    return Object.entries(compiledFiles(folder, files)).flatMap(([file, path]) => (hasMoreCases(path) ? file : []));
+    return Object.entries(locatedFiles(folder, files)).flatMap(([file, path]) => (hasMoreCases(path) ? file : []));
   return heavy === undefined ? files : files.filter((file) => HEAVY_TESTS.includes(file) === (heavy === "only"));
 }
 
 /** Runs the tests and prints the report. Returns whether all passed. */
 export async function runTests(selection: TestSelection): Promise<boolean> {
-  const { parts, withSlow, isThorough, folder = DIST, timeoutMsPerFile = (isThorough ? 90 : 10) * 60_000 } = selection;
+  const { parts, withSlow, isThorough, folder = ROOT, timeoutMsPerFile = (isThorough ? 90 : 10) * 60_000 } = selection;
   const files = chooseFiles(folder, selection);
   if (files.length === 0) {
     const kind = isThorough || selection.heavy !== undefined ? "a test of this suite" : "a test";
@@ -63,13 +64,14 @@ export async function runTests(selection: TestSelection): Promise<boolean> {
   // The tests trust only their own certificates, and Node would parse these in each of their processes, for about 100
   // ms.
   delete process.env["NODE_EXTRA_CA_CERTS"];
+  shareCompileCache();
   if (isThorough) process.env["TEST_THOROUGH"] = "1";
 
   const startMs = performance.now();
   const report = new TestReport(parts.length > 0 ? "tests" : withSlow ? "files" : "failures");
   const groups = isThorough ? files.map((file) => [file]) : groupsOf(files);
   const programs = groups.map((group) =>
-    writeProgram(scratch, { files: compiledFiles(folder, group), timeoutMsPerFile }),
+    writeProgram(scratch, { files: locatedFiles(folder, group), timeoutMsPerFile }),
   );
   // The longer limit also ends a process that is stuck in a loop.
   for await (const event of run({ files: programs, concurrency: PROCESSES, timeout: 1.5 * timeoutMsPerFile }))

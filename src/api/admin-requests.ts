@@ -1,19 +1,19 @@
 /** Checks and converts the requests of `AdminService` that create and change topics. */
 
-import { limits } from "../base/limits.js";
-import { eitherOf, isNumeric } from "../base/settings/setting-row.js";
-import { describeBounds, isWithin } from "../base/topics/number-bounds.js";
-import { topicSettingRows } from "../base/topics/topic-settings.js";
-import type { TopicChange, TopicRequest, TopicSettings } from "../core/cluster/view.js";
+import { limits } from "../base/limits.ts";
+import { eitherOf, isNumeric } from "../base/settings/setting-row.ts";
+import { describeBounds, isWithin } from "../base/topics/number-bounds.ts";
+import { topicSettingRows } from "../base/topics/topic-settings.ts";
+import type { TopicChange, TopicRequest, TopicSettings } from "../core/cluster/view.ts";
 import type {
   CreateTopicRequest,
   TopicMessage,
   TopicSettingsMessage,
   UpdateTopicRequest,
-} from "../wire/generated/messages.js";
-import { rawSetting, settingPath } from "../wire/messages/topic-settings-message.js";
-import { kafkaConfigsFrom } from "./topic-messages.js";
-import { count, integer, refuseField, required, topicName } from "./validate.js";
+} from "../wire/generated/messages.ts";
+import { rawSetting, settingPath } from "../wire/messages/topic-settings-message.ts";
+import { kafkaConfigsFrom } from "./topic-messages.ts";
+import { count, integer, refuseField, required, topicName } from "./validate.ts";
 
 type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
 

@@ -1,13 +1,13 @@
-import { placeOf } from "../base/algorithms/sorted-names.js";
-import { type CallContext, maySee } from "../base/call-context.js";
-import type { ReplicaSetId } from "../base/ids.js";
-import { limits } from "../base/limits.js";
-import { isInternalTopic } from "../base/topics/coordinator-topic.js";
-import type { Quorums } from "../core/cluster/completeness.js";
-import type { TopicInfo } from "../core/cluster/view.js";
-import { raiseClusterFeatureLevel } from "../server/routing/feature-level.js";
-import { confirmTopic } from "../server/routing/newest-topic.js";
-import * as routing from "../server/routing/topics.js";
+import { placeOf } from "../base/algorithms/sorted-names.ts";
+import { type CallContext, maySee } from "../base/call-context.ts";
+import type { ReplicaSetId } from "../base/ids.ts";
+import { limits } from "../base/limits.ts";
+import { isInternalTopic } from "../base/topics/coordinator-topic.ts";
+import type { Quorums } from "../core/cluster/completeness.ts";
+import type { TopicInfo } from "../core/cluster/view.ts";
+import { raiseClusterFeatureLevel } from "../server/routing/feature-level.ts";
+import { confirmTopic } from "../server/routing/newest-topic.ts";
+import * as routing from "../server/routing/topics.ts";
 import type {
   CreateTopicRequest,
   CreateTopicResponse,
@@ -23,17 +23,17 @@ import type {
   TrimRecordsResponse,
   UpdateTopicRequest,
   UpdateTopicResponse,
-} from "../wire/generated/messages.js";
-import type { Empty, Init } from "../wire/messages/messages.js";
-import { adminService } from "../wire/services.js";
-import { parseCreateTopic, parseUpdateTopic } from "./admin-requests.js";
-import { otherQuorums, partitionStates } from "./describe-cluster.js";
-import type { Edge } from "./edge.js";
-import { listedAtOnce } from "./metadata-pages.js";
-import { decodePageToken, tokenAfterPage } from "./page-token.js";
-import { topicMessage } from "./topic-messages.js";
-import { integerOr, nodeIdField, offsetField, partitionNumber, refuseField, topicName } from "./validate.js";
-import { atWidestView } from "./widest-view.js";
+} from "../wire/generated/messages.ts";
+import type { Empty, Init } from "../wire/messages/messages.ts";
+import { adminService } from "../wire/services.ts";
+import { parseCreateTopic, parseUpdateTopic } from "./admin-requests.ts";
+import { otherQuorums, partitionStates } from "./describe-cluster.ts";
+import type { Edge } from "./edge.ts";
+import { listedAtOnce } from "./metadata-pages.ts";
+import { decodePageToken, tokenAfterPage } from "./page-token.ts";
+import { topicMessage } from "./topic-messages.ts";
+import { integerOr, nodeIdField, offsetField, partitionNumber, refuseField, topicName } from "./validate.ts";
+import { atWidestView } from "./widest-view.ts";
 
 const PAGE_SIZE_DEFAULT = 100;
 

@@ -1,10 +1,10 @@
 /** Creates the response to an `Append`, with one result for each record or for each partition. */
-import { QuireError } from "../base/errors.js";
-import type { WrittenRecords } from "../server/routing/plain-record.js";
-import type { AppendedPartMessage, AppendedRecordMessage, AppendResponse } from "../wire/generated/messages.js";
-import type { Init } from "../wire/messages/messages.js";
-import { toStatus } from "../wire/status.js";
-import { type FittedError, fitErrors, responseBytesMax } from "./response-size.js";
+import { QuireError } from "../base/errors.ts";
+import type { WrittenRecords } from "../server/routing/plain-record.ts";
+import type { AppendedPartMessage, AppendedRecordMessage, AppendResponse } from "../wire/generated/messages.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import { toStatus } from "../wire/status.ts";
+import { type FittedError, fitErrors, responseBytesMax } from "./response-size.ts";
 
 /** The records of one partition, and their common outcome. */
 export interface AnsweredPart {

@@ -1,11 +1,11 @@
-import { hasOwner } from "../base/access/producer-owner.js";
-import type { CallContext } from "../base/call-context.js";
-import type { CallStep } from "../server/listener/grpc/active-call.js";
-import { awaitIds } from "../server/routing/issued-ids.js";
-import type { Lookup } from "../server/routing/needs.js";
-import type { Routing } from "../server/routing/routing.js";
-import type { ProgressMessage } from "../wire/generated/messages.js";
-import { queueOfToken } from "./queues/job-token.js";
+import { hasOwner } from "../base/access/producer-owner.ts";
+import type { CallContext } from "../base/call-context.ts";
+import type { CallStep } from "../server/listener/grpc/active-call.ts";
+import { awaitIds } from "../server/routing/issued-ids.ts";
+import type { Lookup } from "../server/routing/needs.ts";
+import type { Routing } from "../server/routing/routing.ts";
+import type { ProgressMessage } from "../wire/generated/messages.ts";
+import { queueOfToken } from "./queues/job-token.ts";
 
 /** The ids in a request or in a message of a stream. Their fields are not checked yet. */
 export interface NamedIds {

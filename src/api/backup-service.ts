@@ -1,16 +1,16 @@
-import { type CallContext, maySee } from "../base/call-context.js";
-import { features, supports } from "../base/feature-level.js";
-import { backupLimits, limits } from "../base/limits.js";
-import { featureRefusal, metadataNotRead, requireFeature } from "../base/refusals.js";
-import { decodeDetails } from "../core/broker/backup/details/details-page.js";
-import type { CopyTarget } from "../core/broker/copies/copies-port.js";
-import type { FinishedJobs } from "../core/broker/queues/state/queue-steps.js";
-import { mapSome } from "../server/routing/map-some.js";
-import * as commits from "../server/routing/transactions/pause-commits.js";
-import type * as messages from "../wire/generated/messages.js";
-import type { Empty, Init } from "../wire/messages/messages.js";
-import type { Edge } from "./edge.js";
-import { parseDeadLetter } from "./parse-dead-letter.js";
+import { type CallContext, maySee } from "../base/call-context.ts";
+import { features, supports } from "../base/feature-level.ts";
+import { backupLimits, limits } from "../base/limits.ts";
+import { featureRefusal, metadataNotRead, requireFeature } from "../base/refusals.ts";
+import { decodeDetails } from "../core/broker/backup/details/details-page.ts";
+import type { CopyTarget } from "../core/broker/copies/copies-port.ts";
+import type { FinishedJobs } from "../core/broker/queues/state/queue-steps.ts";
+import { mapSome } from "../server/routing/map-some.ts";
+import * as commits from "../server/routing/transactions/pause-commits.ts";
+import type * as messages from "../wire/generated/messages.ts";
+import type { Empty, Init } from "../wire/messages/messages.ts";
+import type { Edge } from "./edge.ts";
+import { parseDeadLetter } from "./parse-dead-letter.ts";
 import {
   count,
   integer,
@@ -20,7 +20,7 @@ import {
   refuseField,
   required,
   topicName,
-} from "./validate.js";
+} from "./validate.ts";
 
 export async function pauseCommits(
   edge: Edge,

@@ -1,7 +1,7 @@
-import type { CallContext } from "../base/call-context.js";
-import type { BrokerInfo } from "../core/cluster/view.js";
-import type { Init } from "../wire/messages/messages.js";
-import type { UnaryMethod } from "../wire/method.js";
+import type { CallContext } from "../base/call-context.ts";
+import type { BrokerInfo } from "../core/cluster/view.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import type { UnaryMethod } from "../wire/method.ts";
 
 /** Sends requests of the public API to other brokers, which treat them as forwarded requests. */
 export interface BrokerCalls {

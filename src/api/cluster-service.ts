@@ -1,8 +1,8 @@
-import { type CallContext, maySee } from "../base/call-context.js";
-import { notConnected } from "../base/refusals.js";
-import { runSliced } from "../base/scheduler/sliced.js";
-import type { ServerStream } from "../server/listener/grpc/server-stream.js";
-import { checkReady } from "../server/routing/topics.js";
+import { type CallContext, maySee } from "../base/call-context.ts";
+import { notConnected } from "../base/refusals.ts";
+import { runSliced } from "../base/scheduler/sliced.ts";
+import type { ServerStream } from "../server/listener/grpc/server-stream.ts";
+import { checkReady } from "../server/routing/topics.ts";
 import type {
   DescribeClusterRequest,
   DescribeClusterResponse,
@@ -10,19 +10,19 @@ import type {
   GetMetadataResponse,
   WatchMetadataRequest,
   WatchMetadataResponse,
-} from "../wire/generated/messages.js";
-import type { Init } from "../wire/messages/messages.js";
-import { clusterService } from "../wire/services.js";
-import { describeCluster } from "./describe-cluster.js";
-import type { Edge } from "./edge.js";
-import type { MetadataFeed } from "./metadata-feed.js";
-import { metadata } from "./metadata-messages.js";
-import { allTopics, type Selection, type TopicPage, topicPage } from "./metadata-pages.js";
-import { MetadataWatch } from "./metadata-watch.js";
-import { decodePageToken, encodePageToken } from "./page-token.js";
-import { responseBytesMax } from "./response-size.js";
-import { visibleTopics } from "./security/visible-topics.js";
-import { count, integerOr, nodeIdField, refuseField, topicName } from "./validate.js";
+} from "../wire/generated/messages.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import { clusterService } from "../wire/services.ts";
+import { describeCluster } from "./describe-cluster.ts";
+import type { Edge } from "./edge.ts";
+import type { MetadataFeed } from "./metadata-feed.ts";
+import { metadata } from "./metadata-messages.ts";
+import { allTopics, type Selection, type TopicPage, topicPage } from "./metadata-pages.ts";
+import { MetadataWatch } from "./metadata-watch.ts";
+import { decodePageToken, encodePageToken } from "./page-token.ts";
+import { responseBytesMax } from "./response-size.ts";
+import { visibleTopics } from "./security/visible-topics.ts";
+import { count, integerOr, nodeIdField, refuseField, topicName } from "./validate.ts";
 
 const TOPIC_NAMES_MAX = 10_000;
 

@@ -1,21 +1,21 @@
-import { type CallContext, maySee } from "../base/call-context.js";
-import { topicSubscription } from "../base/connections/subscription-log.js";
-import { features, supports } from "../base/feature-level.js";
-import { backupLimits, limits } from "../base/limits.js";
-import { batchEnd, copyLimits, type QueuePosition } from "../base/records/copied-batch.js";
-import { featureRefusal, metadataNotRead } from "../base/refusals.js";
-import type { CopyTarget, CopyWrite } from "../core/broker/copies/copies-port.js";
-import * as routing from "../server/routing/copies.js";
+import { type CallContext, maySee } from "../base/call-context.ts";
+import { topicSubscription } from "../base/connections/subscription-log.ts";
+import { features, supports } from "../base/feature-level.ts";
+import { backupLimits, limits } from "../base/limits.ts";
+import { batchEnd, copyLimits, type QueuePosition } from "../base/records/copied-batch.ts";
+import { featureRefusal, metadataNotRead } from "../base/refusals.ts";
+import type { CopyTarget, CopyWrite } from "../core/broker/copies/copies-port.ts";
+import * as routing from "../server/routing/copies.ts";
 import type {
   ReadCopyRequest,
   ReadCopyResponse,
   WriteCopyRequest,
   WriteCopyResponse,
-} from "../wire/generated/messages.js";
-import type { Init } from "../wire/messages/messages.js";
-import type { Edge } from "./edge.js";
-import { parseDeadLetter } from "./parse-dead-letter.js";
-import { ofCopies } from "./security/usage.js";
+} from "../wire/generated/messages.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import type { Edge } from "./edge.ts";
+import { parseDeadLetter } from "./parse-dead-letter.ts";
+import { ofCopies } from "./security/usage.ts";
 import {
   count,
   integer,
@@ -25,7 +25,7 @@ import {
   queueGroupName,
   refuseField,
   topicName,
-} from "./validate.js";
+} from "./validate.ts";
 
 export async function readCopy(
   edge: Edge,

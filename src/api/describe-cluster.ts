@@ -1,27 +1,27 @@
 /** Describes the cluster and its topics, with their incomplete replicas. */
 
-import { brokerStateNumber } from "../base/cluster/broker-state.js";
-import { diskHealthNumber } from "../base/cluster/disk-health.js";
-import { encodeListeners } from "../base/cluster/listener-addresses.js";
-import { conditionNumber, type ReplicaCondition } from "../base/cluster/replica-condition.js";
-import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
-import { type Sliced, scan } from "../base/scheduler/sliced.js";
-import { isInternalTopic } from "../base/topics/coordinator-topic.js";
-import { scanPartitions } from "../core/cluster/all-topics.js";
-import type { Amount, IncompleteReplica, Quorums } from "../core/cluster/completeness.js";
-import type { Completeness } from "../core/cluster/completeness-survey.js";
-import { machineOf } from "../core/cluster/failure-domains.js";
-import { shownLeader } from "../core/cluster/shown-leader.js";
-import type { ClusterView, TopicInfo } from "../core/cluster/view.js";
+import { brokerStateNumber } from "../base/cluster/broker-state.ts";
+import { diskHealthNumber } from "../base/cluster/disk-health.ts";
+import { encodeListeners } from "../base/cluster/listener-addresses.ts";
+import { conditionNumber, type ReplicaCondition } from "../base/cluster/replica-condition.ts";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.ts";
+import { type Sliced, scan } from "../base/scheduler/sliced.ts";
+import { isInternalTopic } from "../base/topics/coordinator-topic.ts";
+import { scanPartitions } from "../core/cluster/all-topics.ts";
+import type { Amount, IncompleteReplica, Quorums } from "../core/cluster/completeness.ts";
+import type { Completeness } from "../core/cluster/completeness-survey.ts";
+import { machineOf } from "../core/cluster/failure-domains.ts";
+import { shownLeader } from "../core/cluster/shown-leader.ts";
+import type { ClusterView, TopicInfo } from "../core/cluster/view.ts";
 import type {
   BrokerDescriptionMessage,
   DescribeClusterResponse,
   IncompleteReplicaMessage,
   PartitionMessage,
   ReplicaStateMessage,
-} from "../wire/generated/messages.js";
-import type { Init } from "../wire/messages/messages.js";
-import { partitionMetadata } from "./metadata-messages.js";
+} from "../wire/generated/messages.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import { partitionMetadata } from "./metadata-messages.ts";
 
 /** The maximum number of incomplete replicas that a description lists. The others are only counted. */
 const NAMED_MAX = 100;

@@ -1,25 +1,25 @@
-import type { CallContext } from "../base/call-context.js";
-import { MIB } from "../base/limits.js";
-import * as routing from "../server/routing/describe-group.js";
-import { checkReady } from "../server/routing/topics.js";
+import type { CallContext } from "../base/call-context.ts";
+import { MIB } from "../base/limits.ts";
+import * as routing from "../server/routing/describe-group.ts";
+import { checkReady } from "../server/routing/topics.ts";
 import type {
   DescribeGroupRequest,
   DescribeGroupResponse,
   GroupMemberMessage,
   GroupPartitionMessage,
-} from "../wire/generated/messages.js";
-import type { Init } from "../wire/messages/messages.js";
-import { statusBytes } from "../wire/status.js";
-import type { Edge } from "./edge.js";
+} from "../wire/generated/messages.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import { statusBytes } from "../wire/status.ts";
+import type { Edge } from "./edge.ts";
 import {
   groupPartitionMessage,
   groupPlaceFrom,
   groupPlaceToken,
   namedGroup,
   summaryMessage,
-} from "./group-messages.js";
-import { kafkaGroupsOf } from "./kafka-group-admin.js";
-import { fitting } from "./response-size.js";
+} from "./group-messages.ts";
+import { kafkaGroupsOf } from "./kafka-group-admin.ts";
+import { fitting } from "./response-size.ts";
 
 const MEMBERS_BYTES_MAX = MIB;
 const PARTITIONS_BYTES_MAX = 2 * MIB;

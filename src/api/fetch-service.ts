@@ -1,16 +1,16 @@
-import type { CallContext } from "../base/call-context.js";
-import { topicSubscription } from "../base/connections/subscription-log.js";
-import { limits, MIB } from "../base/limits.js";
-import type { FetchRequest as LocalFetchRequest } from "../core/broker/data-plane-port.js";
-import * as routing from "../server/routing/fetch.js";
-import { batchesForClient } from "../server/routing/fetched-batch.js";
-import { listOffsets as listEach } from "../server/routing/list-offsets.js";
-import type { OffsetQuery } from "../server/routing/request-types.js";
-import type { ListOffsetsRequest, ListOffsetsResponse } from "../wire/generated/messages.js";
-import type { FetchRequest, FetchResponse, Init } from "../wire/messages/messages.js";
-import { recordsFrom } from "./connections/subscribe-counts.js";
-import { type Edge, leaderMessage } from "./edge.js";
-import { listedOffsetMessage } from "./offset-messages.js";
+import type { CallContext } from "../base/call-context.ts";
+import { topicSubscription } from "../base/connections/subscription-log.ts";
+import { limits, MIB } from "../base/limits.ts";
+import type { FetchRequest as LocalFetchRequest } from "../core/broker/data-plane-port.ts";
+import * as routing from "../server/routing/fetch.ts";
+import { batchesForClient } from "../server/routing/fetched-batch.ts";
+import { listOffsets as listEach } from "../server/routing/list-offsets.ts";
+import type { OffsetQuery } from "../server/routing/request-types.ts";
+import type { ListOffsetsRequest, ListOffsetsResponse } from "../wire/generated/messages.ts";
+import type { FetchRequest, FetchResponse, Init } from "../wire/messages/messages.ts";
+import { recordsFrom } from "./connections/subscribe-counts.ts";
+import { type Edge, leaderMessage } from "./edge.ts";
+import { listedOffsetMessage } from "./offset-messages.ts";
 import {
   count,
   filterField,
@@ -22,7 +22,7 @@ import {
   rackField,
   refuseField,
   topicName,
-} from "./validate.js";
+} from "./validate.ts";
 
 /** The maximum value of `max_bytes`. It leaves room for the other fields of the response. */
 const FETCH_BYTES_MAX = Math.floor(2.9 * MIB);

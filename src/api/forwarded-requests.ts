@@ -1,10 +1,10 @@
-import { features, supports } from "../base/feature-level.js";
-import type { Clock } from "../base/ports.js";
-import { ANONYMOUS, BROKERS, type ClientLane, type Scheduler } from "../base/scheduler/scheduler.js";
-import type { ClusterView } from "../core/cluster/view.js";
-import type { CallStep } from "../server/listener/grpc/active-call.js";
-import { shuttingDown } from "../server/listener/grpc/call-pipeline.js";
-import { forwardedCaller, isForwarded, isTunnelled } from "../wire/forwarding.js";
+import { features, supports } from "../base/feature-level.ts";
+import type { Clock } from "../base/ports.ts";
+import { ANONYMOUS, BROKERS, type ClientLane, type Scheduler } from "../base/scheduler/scheduler.ts";
+import type { ClusterView } from "../core/cluster/view.ts";
+import type { CallStep } from "../server/listener/grpc/active-call.ts";
+import { shuttingDown } from "../server/listener/grpc/call-pipeline.ts";
+import { forwardedCaller, isForwarded, isTunnelled } from "../wire/forwarding.ts";
 
 /**
  * Marks a call to the server for brokers as forwarded, and takes the original caller from its headers. A stream from a

@@ -1,32 +1,32 @@
 /** Lists and deletes consumer groups, and resets their offsets. */
 
-import { type CallContext, maySee } from "../base/call-context.js";
-import { features } from "../base/feature-level.js";
-import { filterBytes } from "../base/filters/filter.js";
-import { kafkaGroupLimits, limits, MIB } from "../base/limits.js";
-import { partitionNotFound, requireFeature, topicNotFound } from "../base/refusals.js";
-import type { Position } from "../core/broker/data-plane-port.js";
-import type { GroupInfo } from "../core/cluster/group-info.js";
-import type { ClusterView, TopicPartition } from "../core/cluster/view.js";
-import * as routing from "../server/routing/change-group.js";
-import { topicsOf, visibleSummary } from "../server/routing/describe-group.js";
-import { summarizeGroups } from "../server/routing/list-groups.js";
-import { type ResetResult, resetOffsets as resetEach } from "../server/routing/reset-offsets.js";
-import { checkReady } from "../server/routing/topics.js";
+import { type CallContext, maySee } from "../base/call-context.ts";
+import { features } from "../base/feature-level.ts";
+import { filterBytes } from "../base/filters/filter.ts";
+import { kafkaGroupLimits, limits, MIB } from "../base/limits.ts";
+import { partitionNotFound, requireFeature, topicNotFound } from "../base/refusals.ts";
+import type { Position } from "../core/broker/data-plane-port.ts";
+import type { GroupInfo } from "../core/cluster/group-info.ts";
+import type { ClusterView, TopicPartition } from "../core/cluster/view.ts";
+import * as routing from "../server/routing/change-group.ts";
+import { topicsOf, visibleSummary } from "../server/routing/describe-group.ts";
+import { summarizeGroups } from "../server/routing/list-groups.ts";
+import { type ResetResult, resetOffsets as resetEach } from "../server/routing/reset-offsets.ts";
+import { checkReady } from "../server/routing/topics.ts";
 import type {
   DeleteGroupRequest,
   ListGroupsRequest,
   ListGroupsResponse,
   ResetOffsetsRequest,
   ResetOffsetsResponse,
-} from "../wire/generated/messages.js";
-import type { Empty, Init } from "../wire/messages/messages.js";
-import { toStatus } from "../wire/status.js";
-import { type Edge, partRefused } from "./edge.js";
-import { bytesOfName, listedTopics, namedGroup, summaryMessage } from "./group-messages.js";
-import { kafkaGroupsOf } from "./kafka-group-admin.js";
-import { decodePageToken, encodePageToken, tokenAfterPage } from "./page-token.js";
-import { fitErrors, fitting, responseBytesMax } from "./response-size.js";
+} from "../wire/generated/messages.ts";
+import type { Empty, Init } from "../wire/messages/messages.ts";
+import { toStatus } from "../wire/status.ts";
+import { type Edge, partRefused } from "./edge.ts";
+import { bytesOfName, listedTopics, namedGroup, summaryMessage } from "./group-messages.ts";
+import { kafkaGroupsOf } from "./kafka-group-admin.ts";
+import { decodePageToken, encodePageToken, tokenAfterPage } from "./page-token.ts";
+import { fitErrors, fitting, responseBytesMax } from "./response-size.ts";
 import {
   count,
   integerOr,
@@ -36,7 +36,7 @@ import {
   refuseField,
   required,
   topicName,
-} from "./validate.js";
+} from "./validate.ts";
 
 const TOPICS_MAX = 1_000;
 const PAGE_BYTES_MAX = 2 * MIB;

@@ -1,25 +1,25 @@
 /** Converts descriptions of consumer groups to messages and back. */
-import { QuireError } from "../base/errors.js";
-import { normalFilter } from "../base/filters/filter.js";
-import { nodeId } from "../base/ids.js";
-import { kafkaGroupLimits, MIB } from "../base/limits.js";
-import type { AssignmentStrategy } from "../core/cluster/group-info.js";
-import { firstPlace, lastPlace } from "../server/routing/describe-group.js";
+import { QuireError } from "../base/errors.ts";
+import { normalFilter } from "../base/filters/filter.ts";
+import { nodeId } from "../base/ids.ts";
+import { kafkaGroupLimits, MIB } from "../base/limits.ts";
+import type { AssignmentStrategy } from "../core/cluster/group-info.ts";
+import { firstPlace, lastPlace } from "../server/routing/describe-group.ts";
 import type {
   DescribedPartition,
   GroupDescription,
   GroupPlace,
   GroupState,
   GroupSummary,
-} from "../server/routing/group-description.js";
-import type { DescribeGroupResponse, GroupPartitionMessage, GroupSummaryMessage } from "../wire/generated/messages.js";
-import { AssignmentStrategyCode, GroupStateCode, partitionWaitFrom } from "../wire/messages/group-messages.js";
-import type { Init } from "../wire/messages/messages.js";
-import type { Edge } from "./edge.js";
-import { groupOffsetFrom, groupOffsetMessage } from "./offset-messages.js";
-import { decodePageToken, encodePageToken } from "./page-token.js";
-import { fitting } from "./response-size.js";
-import { groupName, refuseField } from "./validate.js";
+} from "../server/routing/group-description.ts";
+import type { DescribeGroupResponse, GroupPartitionMessage, GroupSummaryMessage } from "../wire/generated/messages.ts";
+import { AssignmentStrategyCode, GroupStateCode, partitionWaitFrom } from "../wire/messages/group-messages.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import type { Edge } from "./edge.ts";
+import { groupOffsetFrom, groupOffsetMessage } from "./offset-messages.ts";
+import { decodePageToken, encodePageToken } from "./page-token.ts";
+import { fitting } from "./response-size.ts";
+import { groupName, refuseField } from "./validate.ts";
 
 export const strategyCode = (strategy: AssignmentStrategy): number => AssignmentStrategyCode[strategy];
 

@@ -1,16 +1,16 @@
-import type { CallContext } from "../base/call-context.js";
-import { limits } from "../base/limits.js";
-import type { CommittedOffsetQuery, OffsetCommit } from "../core/broker/group-offsets/group-offsets-port.js";
-import * as routing from "../server/routing/group-offsets.js";
+import type { CallContext } from "../base/call-context.ts";
+import { limits } from "../base/limits.ts";
+import type { CommittedOffsetQuery, OffsetCommit } from "../core/broker/group-offsets/group-offsets-port.ts";
+import * as routing from "../server/routing/group-offsets.ts";
 import type {
   CommitOffsetsRequest,
   CommitOffsetsResponse,
   FetchOffsetsRequest,
   FetchOffsetsResponse,
-} from "../wire/generated/messages.js";
-import type { Init } from "../wire/messages/messages.js";
-import type { Edge } from "./edge.js";
-import { commitResultMessage, groupOffsetMessage } from "./offset-messages.js";
+} from "../wire/generated/messages.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import type { Edge } from "./edge.ts";
+import { commitResultMessage, groupOffsetMessage } from "./offset-messages.ts";
 import {
   count,
   groupName,
@@ -20,7 +20,7 @@ import {
   partitionNumber,
   refuseField,
   topicName,
-} from "./validate.js";
+} from "./validate.ts";
 
 export async function commitOffsets(
   edge: Edge,

@@ -1,16 +1,16 @@
-import type { CallContext } from "../base/call-context.js";
-import type { ConnectionDescription } from "../base/connections/connection-description.js";
-import type { ConnectionQuery, SelectedConnections } from "../base/connections/connection-query.js";
-import { QuireError } from "../base/errors.js";
-import { type NodeId, type Offset, offset } from "../base/ids.js";
-import type { LoadSource } from "../base/load/load-source.js";
-import { ALL_KAFKA_COMPRESSIONS } from "../base/records/kafka-batch.js";
-import { Acks } from "../base/records/record-batch.js";
-import { filterIgnored } from "../base/refusals.js";
-import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../core/broker/copies/copies-port.js";
-import type { FetchRequest } from "../core/broker/data-plane-port.js";
-import type { CommittedOffsetQuery, OffsetCommit } from "../core/broker/group-offsets/group-offsets-port.js";
-import type { AccessChange, AccessCommand } from "../core/cluster/access-info.js";
+import type { CallContext } from "../base/call-context.ts";
+import type { ConnectionDescription } from "../base/connections/connection-description.ts";
+import type { ConnectionQuery, SelectedConnections } from "../base/connections/connection-query.ts";
+import { QuireError } from "../base/errors.ts";
+import { type NodeId, type Offset, offset } from "../base/ids.ts";
+import type { LoadSource } from "../base/load/load-source.ts";
+import { ALL_KAFKA_COMPRESSIONS } from "../base/records/kafka-batch.ts";
+import { Acks } from "../base/records/record-batch.ts";
+import { filterIgnored } from "../base/refusals.ts";
+import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../core/broker/copies/copies-port.ts";
+import type { FetchRequest } from "../core/broker/data-plane-port.ts";
+import type { CommittedOffsetQuery, OffsetCommit } from "../core/broker/group-offsets/group-offsets-port.ts";
+import type { AccessChange, AccessCommand } from "../core/cluster/access-info.ts";
 import type {
   BrokerInfo,
   ProducerInfo,
@@ -18,12 +18,12 @@ import type {
   TopicInfo,
   TopicPartition,
   TopicRequest,
-} from "../core/cluster/view.js";
-import type { FetchedRecords } from "../server/routing/fetched-batch.js";
-import type { GroupDescription, GroupPlace, GroupState } from "../server/routing/group-description.js";
-import type { PeerMessage, PeerRpc } from "../server/routing/peers/peer-call.js";
-import type { PartitionAppend, PlainRecord, WrittenRecords } from "../server/routing/plain-record.js";
-import type { RemoteBroker } from "../server/routing/remote-broker.js";
+} from "../core/cluster/view.ts";
+import type { FetchedRecords } from "../server/routing/fetched-batch.ts";
+import type { GroupDescription, GroupPlace, GroupState } from "../server/routing/group-description.ts";
+import type { PeerMessage, PeerRpc } from "../server/routing/peers/peer-call.ts";
+import type { PartitionAppend, PlainRecord, WrittenRecords } from "../server/routing/plain-record.ts";
+import type { RemoteBroker } from "../server/routing/remote-broker.ts";
 import type {
   CommitResult,
   GroupOffset,
@@ -32,12 +32,12 @@ import type {
   OffsetQuery,
   TopicDescription,
   ViewVersions,
-} from "../server/routing/request-types.js";
-import type { AppendRecordMessage, AppendResponse } from "../wire/generated/messages.js";
-import { connectionFrom } from "../wire/messages/connection-messages.js";
-import { clusterLoadFrom } from "../wire/messages/load-messages.js";
-import type { Init } from "../wire/messages/messages.js";
-import type { UnaryMethod } from "../wire/method.js";
+} from "../server/routing/request-types.ts";
+import type { AppendRecordMessage, AppendResponse } from "../wire/generated/messages.ts";
+import { connectionFrom } from "../wire/messages/connection-messages.ts";
+import { clusterLoadFrom } from "../wire/messages/load-messages.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import type { UnaryMethod } from "../wire/method.ts";
 import {
   accessPeerService,
   adminService,
@@ -51,11 +51,11 @@ import {
   queuePeerService,
   statisticsService,
   transactionPeerService,
-} from "../wire/services.js";
-import { fromStatus } from "../wire/status.js";
-import type { BrokerCalls } from "./broker-calls.js";
-import { connectionQueryMessage } from "./connections/connection-queries.js";
-import { groupDescriptionFrom, groupPlaceToken, stateFrom } from "./group-messages.js";
+} from "../wire/services.ts";
+import { fromStatus } from "../wire/status.ts";
+import type { BrokerCalls } from "./broker-calls.ts";
+import { connectionQueryMessage } from "./connections/connection-queries.ts";
+import { groupDescriptionFrom, groupPlaceToken, stateFrom } from "./group-messages.ts";
 import {
   commitOffsetsMessage,
   commitResultFrom,
@@ -64,9 +64,9 @@ import {
   leaderFrom,
   listedOffsetFrom,
   positionMessage,
-} from "./offset-messages.js";
-import { encodePageToken } from "./page-token.js";
-import { createTopicMessage, topicFrom, updateTopicMessage } from "./topic-messages.js";
+} from "./offset-messages.ts";
+import { encodePageToken } from "./page-token.ts";
+import { createTopicMessage, topicFrom, updateTopicMessage } from "./topic-messages.ts";
 
 /** Sends requests to another broker through the public API. */
 export class GrpcRemoteBroker implements RemoteBroker {

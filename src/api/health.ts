@@ -1,14 +1,14 @@
 import { type ServerWritableStream, status } from "@grpc/grpc-js";
-import { shuttingDown } from "../server/listener/grpc/call-pipeline.js";
-import type { Handlers } from "../wire/method.js";
+import { shuttingDown } from "../server/listener/grpc/call-pipeline.ts";
+import type { Handlers } from "../wire/method.ts";
 import {
   type HealthCheckResponse,
   type HealthService,
   healthService,
   ServingStatus,
-} from "../wire/standard-services.js";
-import { toServiceError } from "../wire/status.js";
-import type { RpcServer } from "../wire/transport.js";
+} from "../wire/standard-services.ts";
+import { toServiceError } from "../wire/status.ts";
+import type { RpcServer } from "../wire/transport.ts";
 
 type Watcher = ServerWritableStream<{ readonly service: string }, HealthCheckResponse>;
 

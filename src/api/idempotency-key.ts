@@ -3,12 +3,12 @@
  * then recognise a retry like that of any producer, so keys need no state of their own.
  */
 import { createHash } from "node:crypto";
-import { idOfKey, KEY_NUMBERS } from "../base/access/producer-owner.js";
-import { crc32 } from "../base/algorithms/crc32.js";
-import { QuireError } from "../base/errors.js";
-import type { OfferedBatch } from "../core/broker/data-plane-port.js";
-import type { AppendRecordMessage } from "../wire/generated/messages.js";
-import { refuseField } from "./validate.js";
+import { idOfKey, KEY_NUMBERS } from "../base/access/producer-owner.ts";
+import { crc32 } from "../base/algorithms/crc32.ts";
+import { QuireError } from "../base/errors.ts";
+import type { OfferedBatch } from "../core/broker/data-plane-port.ts";
+import type { AppendRecordMessage } from "../wire/generated/messages.ts";
+import { refuseField } from "./validate.ts";
 
 const KEY_BYTES_MAX = 256;
 const EPOCHS = 2 ** 30;

@@ -1,10 +1,10 @@
-import type { CallContext } from "../base/call-context.js";
-import { limits } from "../base/limits.js";
-import type { ProducerInfo } from "../core/cluster/view.js";
-import type { ProducerIds } from "../server/routing/producer-ids.js";
-import type { ProducerIdRate } from "../server/security/quotas/producer-id-rate.js";
-import type { InitProducerRequest } from "../wire/generated/messages.js";
-import { integerOr, producerName, refuseField } from "./validate.js";
+import type { CallContext } from "../base/call-context.ts";
+import { limits } from "../base/limits.ts";
+import type { ProducerInfo } from "../core/cluster/view.ts";
+import type { ProducerIds } from "../server/routing/producer-ids.ts";
+import type { ProducerIdRate } from "../server/security/quotas/producer-id-rate.ts";
+import type { InitProducerRequest } from "../wire/generated/messages.ts";
+import { integerOr, producerName, refuseField } from "./validate.ts";
 
 /**
  * A named producer counts as this many ids, because each instance needs an entry in the log of the cluster metadata.

@@ -1,13 +1,13 @@
 /** Checks and converts the requests on a Join stream, and the fields that Consume shares with them. */
-import { QuireError } from "../base/errors.js";
-import { limits } from "../base/limits.js";
-import type { Position } from "../core/broker/data-plane-port.js";
-import type { Owned } from "../core/broker/groups/member-session.js";
-import type { AssignmentStrategy, GroupSubscription } from "../core/cluster/group-info.js";
-import type { GroupEntry } from "../server/routing/enter-group.js";
-import type { JoinRequestEnter, OwnedPartitionMessage } from "../wire/generated/messages.js";
-import { AssignmentStrategyCode } from "../wire/messages/group-messages.js";
-import type { PositionMessage } from "../wire/messages/messages.js";
+import { QuireError } from "../base/errors.ts";
+import { limits } from "../base/limits.ts";
+import type { Position } from "../core/broker/data-plane-port.ts";
+import type { Owned } from "../core/broker/groups/member-session.ts";
+import type { AssignmentStrategy, GroupSubscription } from "../core/cluster/group-info.ts";
+import type { GroupEntry } from "../server/routing/enter-group.ts";
+import type { JoinRequestEnter, OwnedPartitionMessage } from "../wire/generated/messages.ts";
+import { AssignmentStrategyCode } from "../wire/messages/group-messages.ts";
+import type { PositionMessage } from "../wire/messages/messages.ts";
 import {
   count,
   filterField,
@@ -19,7 +19,7 @@ import {
   positionField,
   refuseField,
   topicName,
-} from "./validate.js";
+} from "./validate.ts";
 
 const CLIENT_ID_LENGTH_MAX = 249;
 /**

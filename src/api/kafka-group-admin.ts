@@ -1,8 +1,8 @@
-import type { CallContext } from "../base/call-context.js";
-import { QuireError } from "../base/errors.js";
-import type { GroupDescription, GroupPlace, GroupSummary } from "../server/routing/group-description.js";
-import type { GroupSelection } from "../server/routing/request-types.js";
-import type { OffsetReset, ResetResult } from "../server/routing/reset-offsets.js";
+import type { CallContext } from "../base/call-context.ts";
+import { QuireError } from "../base/errors.ts";
+import type { GroupDescription, GroupPlace, GroupSummary } from "../server/routing/group-description.ts";
+import type { GroupSelection } from "../server/routing/request-types.ts";
+import type { OffsetReset, ResetResult } from "../server/routing/reset-offsets.ts";
 
 /** Answers the calls of GroupService that ask for Kafka groups. */
 export interface KafkaGroupAdmin {

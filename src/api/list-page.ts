@@ -1,10 +1,10 @@
-import { firstIndexWhere } from "../base/algorithms/first-index-where.js";
-import { limits } from "../base/limits.js";
-import { filterSliced, type Sliced } from "../base/scheduler/sliced.js";
-import { firstSliced } from "../base/scheduler/sort-sliced.js";
-import { decodePageToken, encodePageToken, tokenAfterPage } from "./page-token.js";
-import { fitting } from "./response-size.js";
-import { integerOr } from "./validate.js";
+import { firstIndexWhere } from "../base/algorithms/first-index-where.ts";
+import { limits } from "../base/limits.ts";
+import { filterSliced, type Sliced } from "../base/scheduler/sliced.ts";
+import { firstSliced } from "../base/scheduler/sort-sliced.ts";
+import { decodePageToken, encodePageToken, tokenAfterPage } from "./page-token.ts";
+import { fitting } from "./response-size.ts";
+import { integerOr } from "./validate.ts";
 
 const SIZE_DEFAULT = 100;
 

@@ -2,11 +2,11 @@
  * For calls in which the broker finds the partitions for its client. After it has lost the metadata, the client would
  * never get the records of new ones.
  */
-import { describeDisk } from "../base/cluster/disk-health.js";
-import { QuireError } from "../base/errors.js";
-import { onAbort } from "../base/on-abort.js";
-import type { ClusterView } from "../core/cluster/view.js";
-import type { ServerStream } from "../server/listener/grpc/server-stream.js";
+import { describeDisk } from "../base/cluster/disk-health.ts";
+import { QuireError } from "../base/errors.ts";
+import { onAbort } from "../base/on-abort.ts";
+import type { ClusterView } from "../core/cluster/view.ts";
+import type { ServerStream } from "../server/listener/grpc/server-stream.ts";
 
 /** No topic has this name, so its watchers are called only for changes to the brokers and the controller. */
 const NO_TOPIC = "";

@@ -1,11 +1,11 @@
-import type { ReplicaSetId } from "../base/ids.js";
-import type { Clock, Timer } from "../base/ports.js";
-import { isInternalTopic } from "../base/topics/coordinator-topic.js";
-import type { ClusterView, ViewChange } from "../core/cluster/view.js";
-import type { WatchMetadataResponse } from "../wire/generated/messages.js";
-import type { Init } from "../wire/messages/messages.js";
-import { brokerMetadata, followedController, type MetadataParts, metadataDelta } from "./metadata-messages.js";
-import { allTopics, snapshotPage, type TopicPage } from "./metadata-pages.js";
+import type { ReplicaSetId } from "../base/ids.ts";
+import type { Clock, Timer } from "../base/ports.ts";
+import { isInternalTopic } from "../base/topics/coordinator-topic.ts";
+import type { ClusterView, ViewChange } from "../core/cluster/view.ts";
+import type { WatchMetadataResponse } from "../wire/generated/messages.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import { brokerMetadata, followedController, type MetadataParts, metadataDelta } from "./metadata-messages.ts";
+import { allTopics, snapshotPage, type TopicPage } from "./metadata-pages.ts";
 
 /**
  * A message that many WatchMetadata streams can send. It is serialized only once, because all of them send the same

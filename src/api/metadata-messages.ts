@@ -1,8 +1,8 @@
 /** Converts the cluster view to messages. */
 
-import { limits } from "../base/limits.js";
-import { shownLeader } from "../core/cluster/shown-leader.js";
-import type { ClusterView, PartitionInfo, TopicInfo } from "../core/cluster/view.js";
+import { limits } from "../base/limits.ts";
+import { shownLeader } from "../core/cluster/shown-leader.ts";
+import type { ClusterView, PartitionInfo, TopicInfo } from "../core/cluster/view.ts";
 import type {
   BrokerMetadataMessage,
   ClientLimitsMessage,
@@ -12,11 +12,11 @@ import type {
   TopicMetadataMessage,
   WatchMetadataResponse,
   WatchMetadataResponseTopicPartitions,
-} from "../wire/generated/messages.js";
-import { growthMessages } from "../wire/messages/admin-messages.js";
-import type { Init } from "../wire/messages/messages.js";
-import type { EdgeLimits } from "./edge.js";
-import { bytesOfTopic, type TopicPage } from "./metadata-pages.js";
+} from "../wire/generated/messages.ts";
+import { growthMessages } from "../wire/messages/admin-messages.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import type { EdgeLimits } from "./edge.ts";
+import { bytesOfTopic, type TopicPage } from "./metadata-pages.ts";
 
 export const brokerMetadata = (view: ClusterView): BrokerMetadataMessage[] =>
   view.brokers().map(({ nodeId, address, rack }) => ({ nodeId, address, rack, alive: view.isAlive(nodeId) }));

@@ -1,9 +1,9 @@
 /** Divides topics, sorted by name, into pages that each fit into one message. */
 
-import { placeOf } from "../base/algorithms/sorted-names.js";
-import { KIB, limits } from "../base/limits.js";
-import type { ClusterView, TopicInfo } from "../core/cluster/view.js";
-import { fitting } from "./response-size.js";
+import { placeOf } from "../base/algorithms/sorted-names.ts";
+import { KIB, limits } from "../base/limits.ts";
+import type { ClusterView, TopicInfo } from "../core/cluster/view.ts";
+import { fitting } from "./response-size.ts";
 
 /** Sorted names of topics, or undefined for all topics. */
 export type Selection = readonly string[] | undefined;

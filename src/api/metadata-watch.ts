@@ -1,13 +1,13 @@
-import { maySee } from "../base/call-context.js";
-import { limits, MIB } from "../base/limits.js";
-import type { ServerStream, StreamHandler } from "../server/listener/grpc/server-stream.js";
-import type { WatchMetadataResponse } from "../wire/generated/messages.js";
-import type { Init } from "../wire/messages/messages.js";
-import type { Edge } from "./edge.js";
-import type { MetadataChange, MetadataFeed, SharedMessage } from "./metadata-feed.js";
-import { bytesOfParts, metadata, metadataDelta } from "./metadata-messages.js";
-import { type Selection, SLICE_BYTES, snapshotPage, type TopicPage } from "./metadata-pages.js";
-import { visibleTopics } from "./security/visible-topics.js";
+import { maySee } from "../base/call-context.ts";
+import { limits, MIB } from "../base/limits.ts";
+import type { ServerStream, StreamHandler } from "../server/listener/grpc/server-stream.ts";
+import type { WatchMetadataResponse } from "../wire/generated/messages.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import type { Edge } from "./edge.ts";
+import type { MetadataChange, MetadataFeed, SharedMessage } from "./metadata-feed.ts";
+import { bytesOfParts, metadata, metadataDelta } from "./metadata-messages.ts";
+import { type Selection, SLICE_BYTES, snapshotPage, type TopicPage } from "./metadata-pages.ts";
+import { visibleTopics } from "./security/visible-topics.ts";
 
 const WRITE_BYTES_MAX = MIB;
 /** The approximate size of all brokers in a snapshot, for a cluster of about 20 brokers. */

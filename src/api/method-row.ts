@@ -3,18 +3,18 @@
  * its own.
  */
 import type { UntypedHandleCall } from "@grpc/grpc-js";
-import type { CallContext } from "../base/call-context.js";
-import type { ActiveCall } from "../server/listener/grpc/active-call.js";
-import type { CallPipeline, UnaryOptions } from "../server/listener/grpc/call-pipeline.js";
-import type { CallRule, QuotaRule, StreamRule } from "../server/listener/grpc/method-rules.js";
-import type { BidiStream, ServerStream } from "../server/listener/grpc/server-stream.js";
-import type { Lookup } from "../server/routing/needs.js";
-import type { Init } from "../wire/messages/messages.js";
-import type { AnyMethod, BidiMethod, ServerStreamMethod, UnaryMethod } from "../wire/method.js";
-import type { LargeRequestRule } from "../wire/server/large-request-shapes.js";
-import type { NamedIds } from "./await-named-ids.js";
-import type { Needs } from "./security/needs.js";
-import type { ServerEdge } from "./server-edge.js";
+import type { CallContext } from "../base/call-context.ts";
+import type { ActiveCall } from "../server/listener/grpc/active-call.ts";
+import type { CallPipeline, UnaryOptions } from "../server/listener/grpc/call-pipeline.ts";
+import type { CallRule, QuotaRule, StreamRule } from "../server/listener/grpc/method-rules.ts";
+import type { BidiStream, ServerStream } from "../server/listener/grpc/server-stream.ts";
+import type { Lookup } from "../server/routing/needs.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import type { AnyMethod, BidiMethod, ServerStreamMethod, UnaryMethod } from "../wire/method.ts";
+import type { LargeRequestRule } from "../wire/server/large-request-shapes.ts";
+import type { NamedIds } from "./await-named-ids.ts";
+import type { Needs } from "./security/needs.ts";
+import type { ServerEdge } from "./server-edge.ts";
 
 /** The default deadlines, for calls without a deadline from the client. */
 export const LOOKUP_MS = 5_000;

@@ -1,20 +1,20 @@
 import type { ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
-import { assert } from "../base/assert.js";
-import type { CallPipeline } from "../server/listener/grpc/call-pipeline.js";
-import { serviceOf } from "../wire/method.js";
-import type { LargeRequestRule } from "../wire/server/large-request-shapes.js";
-import { loadedService } from "../wire/server/loaded-service.js";
-import type { RpcServer } from "../wire/transport.js";
-import type { MethodRow, MethodTable } from "./method-row.js";
-import { adminMethods, clusterMethods, operationsMethods } from "./methods/admin-methods.js";
-import { backupMethods, copyMethods } from "./methods/backup-methods.js";
-import { groupMethods, transactionMethods } from "./methods/group-methods.js";
-import { peerMethods } from "./methods/peer-methods.js";
-import { queueMethods } from "./methods/queue-methods.js";
-import { fetchMethods, produceMethods } from "./methods/record-methods.js";
-import { securityMethods } from "./methods/security-methods.js";
-import { connectionMethods, statisticsMethods } from "./methods/statistics-methods.js";
-import type { ServerEdge } from "./server-edge.js";
+import { assert } from "../base/assert.ts";
+import type { CallPipeline } from "../server/listener/grpc/call-pipeline.ts";
+import { serviceOf } from "../wire/method.ts";
+import type { LargeRequestRule } from "../wire/server/large-request-shapes.ts";
+import { loadedService } from "../wire/server/loaded-service.ts";
+import type { RpcServer } from "../wire/transport.ts";
+import type { MethodRow, MethodTable } from "./method-row.ts";
+import { adminMethods, clusterMethods, operationsMethods } from "./methods/admin-methods.ts";
+import { backupMethods, copyMethods } from "./methods/backup-methods.ts";
+import { groupMethods, transactionMethods } from "./methods/group-methods.ts";
+import { peerMethods } from "./methods/peer-methods.ts";
+import { queueMethods } from "./methods/queue-methods.ts";
+import { fetchMethods, produceMethods } from "./methods/record-methods.ts";
+import { securityMethods } from "./methods/security-methods.ts";
+import { connectionMethods, statisticsMethods } from "./methods/statistics-methods.ts";
+import type { ServerEdge } from "./server-edge.ts";
 
 /** Reflection lists the services in this order. */
 const CORE_ROWS: readonly MethodRow[] = [

@@ -1,26 +1,26 @@
 /** Converts offsets of partitions and consumer groups to messages and back. */
-import { unreachable } from "../base/assert.js";
-import { QuireError } from "../base/errors.js";
-import { nodeId, offset, term } from "../base/ids.js";
-import type { Position } from "../core/broker/data-plane-port.js";
-import type { CommittedOffsetQuery, OffsetCommit } from "../core/broker/group-offsets/group-offsets-port.js";
-import type { PartitionLeader, TopicPartition } from "../core/cluster/view.js";
-import type { CommitResult, GroupOffset, ListedOffset } from "../server/routing/request-types.js";
+import { unreachable } from "../base/assert.ts";
+import { QuireError } from "../base/errors.ts";
+import { nodeId, offset, term } from "../base/ids.ts";
+import type { Position } from "../core/broker/data-plane-port.ts";
+import type { CommittedOffsetQuery, OffsetCommit } from "../core/broker/group-offsets/group-offsets-port.ts";
+import type { PartitionLeader, TopicPartition } from "../core/cluster/view.ts";
+import type { CommitResult, GroupOffset, ListedOffset } from "../server/routing/request-types.ts";
 import type {
   CommitAnswerMessage,
   CommitOffsetsRequest,
   FetchOffsetsRequest,
   OffsetAnswerMessage,
   OffsetFetchAnswerMessage,
-} from "../wire/generated/messages.js";
+} from "../wire/generated/messages.ts";
 import {
   type Init,
   NamedPosition,
   type PartitionLeaderMessage,
   type PositionMessage,
-} from "../wire/messages/messages.js";
-import { fromStatus } from "../wire/status.js";
-import { type Edge, leaderMessage, refused } from "./edge.js";
+} from "../wire/messages/messages.ts";
+import { fromStatus } from "../wire/status.ts";
+import { type Edge, leaderMessage, refused } from "./edge.ts";
 
 export function positionMessage(position: Position): PositionMessage {
   switch (position.kind) {

@@ -1,5 +1,5 @@
-import { QuireError } from "../base/errors.js";
-import { kafkaGroupLimits } from "../base/limits.js";
+import { QuireError } from "../base/errors.ts";
+import { kafkaGroupLimits } from "../base/limits.ts";
 
 /** The position in a sorted list at which the next page begins. */
 export interface PageToken {

@@ -1,7 +1,7 @@
-import { queueLimits } from "../base/limits.js";
-import type { HeldDeadLetter } from "../base/records/copied-batch.js";
-import { DEAD_REASONS, type DeadLetter } from "../core/broker/queues/state/queue-steps.js";
-import { integer, offsetField, timestampField } from "./validate.js";
+import { queueLimits } from "../base/limits.ts";
+import type { HeldDeadLetter } from "../base/records/copied-batch.ts";
+import { DEAD_REASONS, type DeadLetter } from "../core/broker/queues/state/queue-steps.ts";
+import { integer, offsetField, timestampField } from "./validate.ts";
 
 /** Checks a dead letter that a restore or a mirror brings from another cluster. */
 export const parseDeadLetter = (

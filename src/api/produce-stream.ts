@@ -1,23 +1,23 @@
-import { type CallContext, maySee } from "../base/call-context.js";
-import { type QuireError, toQuireError } from "../base/errors.js";
-import { limits, MIB, queueLimits } from "../base/limits.js";
+import { type CallContext, maySee } from "../base/call-context.ts";
+import { type QuireError, toQuireError } from "../base/errors.ts";
+import { limits, MIB, queueLimits } from "../base/limits.ts";
 import type {
   ProduceRequest as LocalProduceRequest,
   ProduceResult as LocalProduceResult,
-} from "../core/broker/data-plane-port.js";
-import { fullAdmissionFor } from "../core/broker/write/produce-admission.js";
-import { answerOf } from "../server/listener/grpc/answer-of.js";
-import type { BidiHandler, BidiStream } from "../server/listener/grpc/server-stream.js";
-import { OutcomeOrder, type PendingBatch } from "../server/routing/outcome-order.js";
-import { Runs } from "../server/routing/runs.js";
-import { producerIdRefusal } from "../server/security/producer-id-refusal.js";
-import type { Init, ProduceBatch, ProduceRequest, ProduceResponse, ProduceResult } from "../wire/messages/messages.js";
-import { statusBytes, toStatus } from "../wire/status.js";
-import { noteBatch } from "./connections/keyed-writes.js";
-import { type Edge, leaderAfter, selfAsLeader } from "./edge.js";
-import { stepRefusal } from "./security/authorize-step.js";
-import { toProduce } from "./security/needs.js";
-import { acksField, count, integerOr, partitionNumber, required, routedByField, topicName } from "./validate.js";
+} from "../core/broker/data-plane-port.ts";
+import { fullAdmissionFor } from "../core/broker/write/produce-admission.ts";
+import { answerOf } from "../server/listener/grpc/answer-of.ts";
+import type { BidiHandler, BidiStream } from "../server/listener/grpc/server-stream.ts";
+import { OutcomeOrder, type PendingBatch } from "../server/routing/outcome-order.ts";
+import { Runs } from "../server/routing/runs.ts";
+import { producerIdRefusal } from "../server/security/producer-id-refusal.ts";
+import type { Init, ProduceBatch, ProduceRequest, ProduceResponse, ProduceResult } from "../wire/messages/messages.ts";
+import { statusBytes, toStatus } from "../wire/status.ts";
+import { noteBatch } from "./connections/keyed-writes.ts";
+import { type Edge, leaderAfter, selfAsLeader } from "./edge.ts";
+import { stepRefusal } from "./security/authorize-step.ts";
+import { toProduce } from "./security/needs.ts";
+import { acksField, count, integerOr, partitionNumber, required, routedByField, topicName } from "./validate.ts";
 
 /** The maximum number of outcomes in one response, and their approximate maximum total size. */
 const RESULTS_PER_RESPONSE = 4_096;

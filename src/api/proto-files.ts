@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
-import { packageFile } from "../base/package-file.js";
-import { ProtoReader } from "../wire/protobuf/proto-reader.js";
-import { bytesField } from "../wire/protobuf/tags.js";
+import { packageFile } from "../base/package-file.ts";
+import { ProtoReader } from "../wire/protobuf/proto-reader.ts";
+import { bytesField } from "../wire/protobuf/tags.ts";
 
 /**
  * The `.proto` files of the public services and their imports, as `google.protobuf.FileDescriptorSet`s, which `buf`

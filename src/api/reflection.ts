@@ -3,17 +3,17 @@
  * and encodes all files twice before the server listens, which took a fifth of a broker's start.
  */
 import { status } from "@grpc/grpc-js";
-import type { CallPipeline } from "../server/listener/grpc/call-pipeline.js";
-import type { BidiStream } from "../server/listener/grpc/server-stream.js";
-import type { Handlers } from "../wire/method.js";
+import type { CallPipeline } from "../server/listener/grpc/call-pipeline.ts";
+import type { BidiStream } from "../server/listener/grpc/server-stream.ts";
+import type { Handlers } from "../wire/method.ts";
 import {
   type ReflectionRequest,
   type ReflectionResponse,
   type ReflectionService,
   reflectionServices,
-} from "../wire/standard-services.js";
-import type { RpcServer } from "../wire/transport.js";
-import { ProtoFiles } from "./proto-files.js";
+} from "../wire/standard-services.ts";
+import type { RpcServer } from "../wire/transport.ts";
+import { ProtoFiles } from "./proto-files.ts";
 
 type Answer = Omit<ReflectionResponse, "validHost" | "originalRequest">;
 

@@ -1,8 +1,8 @@
 /** Keeps responses within the size that clients accept. */
-import type { Reason } from "../base/errors.js";
-import { limits, MIB } from "../base/limits.js";
-import type { Init, StatusMessage } from "../wire/messages/messages.js";
-import { briefStatus, fromStatus, statusBytes } from "../wire/status.js";
+import type { Reason } from "../base/errors.ts";
+import { limits, MIB } from "../base/limits.ts";
+import type { Init, StatusMessage } from "../wire/messages/messages.ts";
+import { briefStatus, fromStatus, statusBytes } from "../wire/status.ts";
 
 /** The maximum size of a response: the 4 MiB that gRPC clients accept by default, minus a reserve. */
 export const responseBytesMax: number = limits.responseBytes + MIB - 4_096;

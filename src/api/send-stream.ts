@@ -1,14 +1,14 @@
-import { QuireError } from "../base/errors.js";
-import { MIB, writeLimits } from "../base/limits.js";
-import type { BidiHandler, BidiStream } from "../server/listener/grpc/server-stream.js";
-import { WriteChain } from "../server/routing/streams/write/write-chain.js";
-import { type WrittenPart, write, writeBacklog } from "../server/routing/streams/write.js";
-import type { SendRequest, SendResponse } from "../wire/generated/messages.js";
-import type { Init } from "../wire/messages/messages.js";
-import { statusBytes, toStatus } from "../wire/status.js";
-import { answerByRecord } from "./append-answer.js";
-import { noteRecords } from "./connections/keyed-writes.js";
-import { type Edge, partRefused } from "./edge.js";
+import { QuireError } from "../base/errors.ts";
+import { MIB, writeLimits } from "../base/limits.ts";
+import type { BidiHandler, BidiStream } from "../server/listener/grpc/server-stream.ts";
+import { WriteChain } from "../server/routing/streams/write/write-chain.ts";
+import { type WrittenPart, write, writeBacklog } from "../server/routing/streams/write.ts";
+import type { SendRequest, SendResponse } from "../wire/generated/messages.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import { statusBytes, toStatus } from "../wire/status.ts";
+import { answerByRecord } from "./append-answer.ts";
+import { noteRecords } from "./connections/keyed-writes.ts";
+import { type Edge, partRefused } from "./edge.ts";
 
 /** The approximate size of a response without its results, and of the result of a written record. */
 const RESPONSE_BYTES = 64;

@@ -1,12 +1,12 @@
-import type { CallContext } from "../base/call-context.js";
-import { ProducerIds } from "../server/routing/producer-ids.js";
-import { StartOffsets } from "../server/routing/start-offsets.js";
-import { WholeTransactions } from "../server/routing/transactions/whole-transactions.js";
-import { ProducerIdRate } from "../server/security/quotas/producer-id-rate.js";
-import type { Edge } from "./edge.js";
-import { DecodedBatches } from "./follow/decoded-batches.js";
-import { MetadataFeed } from "./metadata-feed.js";
-import type { SubscribeMemory } from "./subscribe-stream.js";
+import type { CallContext } from "../base/call-context.ts";
+import { ProducerIds } from "../server/routing/producer-ids.ts";
+import { StartOffsets } from "../server/routing/start-offsets.ts";
+import { WholeTransactions } from "../server/routing/transactions/whole-transactions.ts";
+import { ProducerIdRate } from "../server/security/quotas/producer-id-rate.ts";
+import type { Edge } from "./edge.ts";
+import { DecodedBatches } from "./follow/decoded-batches.ts";
+import { MetadataFeed } from "./metadata-feed.ts";
+import type { SubscribeMemory } from "./subscribe-stream.ts";
 
 interface StreamParts {
   readonly subscribeMemory: SubscribeMemory;

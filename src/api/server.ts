@@ -1,34 +1,34 @@
-import { assert } from "../base/assert.js";
-import { type Metrics, noOpMetrics } from "../base/ports.js";
-import type { ConnectionRegistry } from "../server/listener/connections/connection-registry.js";
-import type { CallStep } from "../server/listener/grpc/active-call.js";
-import { logInEarly } from "../server/listener/grpc/authenticate.js";
-import { CallPipeline } from "../server/listener/grpc/call-pipeline.js";
-import { countRefusedCalls } from "../server/listener/grpc/count-refused-calls.js";
-import { decodeRequest } from "../server/listener/grpc/decode-request.js";
-import { GrpcConnections } from "../server/listener/grpc/grpc-connections.js";
-import { limitCalls } from "../server/listener/grpc/limit-calls.js";
-import { withUndecodedRequests } from "../server/listener/grpc/undecoded-request.js";
-import { UnsentAnswers } from "../server/listener/grpc/unsent-answers.js";
-import { EdgeMetrics } from "../server/routing/edge-metrics.js";
-import type { Routing } from "../server/routing/routing.js";
-import { publicServerOptions } from "../wire/channel-options.js";
-import { bindServer, stopServer } from "../wire/server/grpc-server.js";
-import type { CreateServer, RpcServer } from "../wire/transport.js";
-import type { Edge } from "./edge.js";
+import { assert } from "../base/assert.ts";
+import { type Metrics, noOpMetrics } from "../base/ports.ts";
+import type { ConnectionRegistry } from "../server/listener/connections/connection-registry.ts";
+import type { CallStep } from "../server/listener/grpc/active-call.ts";
+import { logInEarly } from "../server/listener/grpc/authenticate.ts";
+import { CallPipeline } from "../server/listener/grpc/call-pipeline.ts";
+import { countRefusedCalls } from "../server/listener/grpc/count-refused-calls.ts";
+import { decodeRequest } from "../server/listener/grpc/decode-request.ts";
+import { GrpcConnections } from "../server/listener/grpc/grpc-connections.ts";
+import { limitCalls } from "../server/listener/grpc/limit-calls.ts";
+import { withUndecodedRequests } from "../server/listener/grpc/undecoded-request.ts";
+import { UnsentAnswers } from "../server/listener/grpc/unsent-answers.ts";
+import { EdgeMetrics } from "../server/routing/edge-metrics.ts";
+import type { Routing } from "../server/routing/routing.ts";
+import { publicServerOptions } from "../wire/channel-options.ts";
+import { bindServer, stopServer } from "../wire/server/grpc-server.ts";
+import type { CreateServer, RpcServer } from "../wire/transport.ts";
+import type { Edge } from "./edge.ts";
 import {
   acceptForwarded,
   acceptForwardedFromOldBrokers,
   ForwardedRequestDrain,
   forwardedLanes,
-} from "./forwarded-requests.js";
-import { Health, type Readiness } from "./health.js";
-import type { MethodTable } from "./method-row.js";
-import { addMethods, rowsFor, serviceNames } from "./method-table.js";
-import { addReflection } from "./reflection.js";
-import { createServerEdge } from "./server-edge.js";
-import { SubscribeMemory } from "./subscribe-stream.js";
-import type { Tunnel } from "./tunnel.js";
+} from "./forwarded-requests.ts";
+import { Health, type Readiness } from "./health.ts";
+import type { MethodTable } from "./method-row.ts";
+import { addMethods, rowsFor, serviceNames } from "./method-table.ts";
+import { addReflection } from "./reflection.ts";
+import { createServerEdge } from "./server-edge.ts";
+import { SubscribeMemory } from "./subscribe-stream.ts";
+import type { Tunnel } from "./tunnel.ts";
 
 export interface PublicServerOptions
   extends Pick<

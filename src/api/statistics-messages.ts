@@ -1,18 +1,18 @@
 /** Converts statistics to messages. */
 
-import type { Connectivity } from "../base/cluster/broken-links.js";
-import { brokerStateNumber } from "../base/cluster/broker-state.js";
-import { diskHealthNumber } from "../base/cluster/disk-health.js";
-import type { ReplicaSetId } from "../base/ids.js";
-import { prefetchedJobs } from "../core/broker/queues/prefetched-jobs.js";
-import { shownLeader } from "../core/cluster/shown-leader.js";
-import type { ClusterView, PartitionInfo } from "../core/cluster/view.js";
-import type { PartitionReport } from "../core/links/broker-report.js";
-import type { DisplayNames } from "../server/statistics/display-names.js";
-import type { GroupProgress, StalledAt } from "../server/statistics/group-progress.js";
-import { type Problem, severities } from "../server/statistics/problems/problem.js";
-import type { QueueProgress } from "../server/statistics/queue-progress.js";
-import type { BrokerState, TopicState } from "../server/statistics/snapshot.js";
+import type { Connectivity } from "../base/cluster/broken-links.ts";
+import { brokerStateNumber } from "../base/cluster/broker-state.ts";
+import { diskHealthNumber } from "../base/cluster/disk-health.ts";
+import type { ReplicaSetId } from "../base/ids.ts";
+import { prefetchedJobs } from "../core/broker/queues/prefetched-jobs.ts";
+import { shownLeader } from "../core/cluster/shown-leader.ts";
+import type { ClusterView, PartitionInfo } from "../core/cluster/view.ts";
+import type { PartitionReport } from "../core/links/broker-report.ts";
+import type { DisplayNames } from "../server/statistics/display-names.ts";
+import type { GroupProgress, StalledAt } from "../server/statistics/group-progress.ts";
+import { type Problem, severities } from "../server/statistics/problems/problem.ts";
+import type { QueueProgress } from "../server/statistics/queue-progress.ts";
+import type { BrokerState, TopicState } from "../server/statistics/snapshot.ts";
 import type {
   BrokerStatisticsMessage,
   GroupStatisticsMessage,
@@ -21,10 +21,10 @@ import type {
   QueueStatisticsMessage,
   StalledPartitionMessage,
   TopicStatisticsMessage,
-} from "../wire/generated/messages.js";
-import type { Init } from "../wire/messages/messages.js";
-import { ProblemSeverityCode } from "../wire/messages/statistics-messages.js";
-import type { Edge } from "./edge.js";
+} from "../wire/generated/messages.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import { ProblemSeverityCode } from "../wire/messages/statistics-messages.ts";
+import type { Edge } from "./edge.ts";
 
 const TOPIC_NAMES_MAX = 100;
 

@@ -1,14 +1,14 @@
 /** Answers the requests of `StatisticsService`. Every broker answers for the whole cluster. */
 
-import { checkPermissions } from "../base/access/check-permissions.js";
-import { type CallContext, maySee } from "../base/call-context.js";
-import { QuireError } from "../base/errors.js";
-import { kafkaGroupLimits, limits } from "../base/limits.js";
-import { filterSliced, runSliced } from "../base/scheduler/sliced.js";
-import { type DisplayName, displayContains } from "../base/topics/display-name.js";
-import { checkReady, findTopic } from "../server/routing/topics.js";
-import { groupKeyOf, KAFKA_BEGUN_AFTER } from "../server/statistics/group-facts.js";
-import type { GroupProgress } from "../server/statistics/group-progress.js";
+import { checkPermissions } from "../base/access/check-permissions.ts";
+import { type CallContext, maySee } from "../base/call-context.ts";
+import { QuireError } from "../base/errors.ts";
+import { kafkaGroupLimits, limits } from "../base/limits.ts";
+import { filterSliced, runSliced } from "../base/scheduler/sliced.ts";
+import { type DisplayName, displayContains } from "../base/topics/display-name.ts";
+import { checkReady, findTopic } from "../server/routing/topics.ts";
+import { groupKeyOf, KAFKA_BEGUN_AFTER } from "../server/statistics/group-facts.ts";
+import type { GroupProgress } from "../server/statistics/group-progress.ts";
 import {
   brokerSubject,
   clusterSubject,
@@ -16,12 +16,12 @@ import {
   queueSubject,
   type Subject,
   topicSubject,
-} from "../server/statistics/history/subjects.js";
-import { shortenProblems } from "../server/statistics/problems/shorten-problems.js";
-import { visiblePart } from "../server/statistics/problems/visible-part.js";
-import type { QueueProgress } from "../server/statistics/queue-progress.js";
-import type { TopicState } from "../server/statistics/snapshot.js";
-import type { GroupOrder, QueueOrder, TopicOrder } from "../server/statistics/sorted-states.js";
+} from "../server/statistics/history/subjects.ts";
+import { shortenProblems } from "../server/statistics/problems/shorten-problems.ts";
+import { visiblePart } from "../server/statistics/problems/visible-part.ts";
+import type { QueueProgress } from "../server/statistics/queue-progress.ts";
+import type { TopicState } from "../server/statistics/snapshot.ts";
+import type { GroupOrder, QueueOrder, TopicOrder } from "../server/statistics/sorted-states.ts";
 import type {
   GetClusterStatisticsRequest,
   GetClusterStatisticsResponse,
@@ -36,11 +36,11 @@ import type {
   ListQueueStatisticsResponse,
   ListTopicStatisticsRequest,
   ListTopicStatisticsResponse,
-} from "../wire/generated/messages.js";
-import type { Init } from "../wire/messages/messages.js";
-import type { Edge } from "./edge.js";
-import { ListPage } from "./list-page.js";
-import { toSeeQueueHistory } from "./security/needs.js";
+} from "../wire/generated/messages.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import type { Edge } from "./edge.ts";
+import { ListPage } from "./list-page.ts";
+import { toSeeQueueHistory } from "./security/needs.ts";
 import {
   brokerMessage,
   groupMessage,
@@ -49,8 +49,8 @@ import {
   problemMessage,
   queueMessage,
   topicMessage,
-} from "./statistics-messages.js";
-import { groupName, integerOr, nodeIdField, queueGroupName, refuseField, required, topicName } from "./validate.js";
+} from "./statistics-messages.ts";
+import { groupName, integerOr, nodeIdField, queueGroupName, refuseField, required, topicName } from "./validate.ts";
 
 /** The maximum sizes of the items of lists, without their texts. */
 const TOPIC_BYTES = 160;

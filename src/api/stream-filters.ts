@@ -1,8 +1,8 @@
-import type { RecordMatcher } from "../base/filters/compile-filter.js";
-import { isSameFilter, normalFilter } from "../base/filters/filter.js";
-import { filterLimits } from "../base/limits.js";
-import type { FilterMessage } from "../wire/messages/messages.js";
-import { filterField, refuseField } from "./validate.js";
+import type { RecordMatcher } from "../base/filters/compile-filter.ts";
+import { isSameFilter, normalFilter } from "../base/filters/filter.ts";
+import { filterLimits } from "../base/limits.ts";
+import type { FilterMessage } from "../wire/messages/messages.ts";
+import { filterField, refuseField } from "./validate.ts";
 
 /** The compiled filters of one stream. Its subscriptions share them, because one can take 100 KiB. */
 export class StreamFilters {

@@ -1,13 +1,13 @@
-import { unreachable } from "../base/assert.js";
-import { maySee } from "../base/call-context.js";
-import { topicSubscription } from "../base/connections/subscription-log.js";
-import { QuireError, toQuireError } from "../base/errors.js";
-import type { NodeId, Offset, Term } from "../base/ids.js";
-import { KIB, limits, MIB } from "../base/limits.js";
-import { endOffsetOf } from "../base/records/frame.js";
-import type { FetchResult, Position, ReadTarget } from "../core/broker/data-plane-port.js";
-import type { BidiHandler, BidiStream } from "../server/listener/grpc/server-stream.js";
-import { batchesForBroker, fetchedBatch } from "../server/routing/fetched-batch.js";
+import { unreachable } from "../base/assert.ts";
+import { maySee } from "../base/call-context.ts";
+import { topicSubscription } from "../base/connections/subscription-log.ts";
+import { QuireError, toQuireError } from "../base/errors.ts";
+import type { NodeId, Offset, Term } from "../base/ids.ts";
+import { KIB, limits, MIB } from "../base/limits.ts";
+import { endOffsetOf } from "../base/records/frame.ts";
+import type { FetchResult, Position, ReadTarget } from "../core/broker/data-plane-port.ts";
+import type { BidiHandler, BidiStream } from "../server/listener/grpc/server-stream.ts";
+import { batchesForBroker, fetchedBatch } from "../server/routing/fetched-batch.ts";
 import type {
   Init,
   RecordBatch,
@@ -15,15 +15,15 @@ import type {
   SubscribeGrant,
   SubscribeRequest,
   SubscribeResponse,
-} from "../wire/messages/messages.js";
-import { toStatus } from "../wire/status.js";
-import { SubscribeCount } from "./connections/subscribe-counts.js";
-import { type Edge, leaderAfter, leaderMessage, leaderOf, partRefused } from "./edge.js";
-import { stepRefusal } from "./security/authorize-step.js";
-import { toSubscribe } from "./security/needs.js";
-import { StreamFilters } from "./stream-filters.js";
-import { Subscription, type SubscriptionHost } from "./subscription.js";
-import { integer, partitionNumber, positionField, rackField, refuseField, topicName } from "./validate.js";
+} from "../wire/messages/messages.ts";
+import { toStatus } from "../wire/status.ts";
+import { SubscribeCount } from "./connections/subscribe-counts.ts";
+import { type Edge, leaderAfter, leaderMessage, leaderOf, partRefused } from "./edge.ts";
+import { stepRefusal } from "./security/authorize-step.ts";
+import { toSubscribe } from "./security/needs.ts";
+import { StreamFilters } from "./stream-filters.ts";
+import { Subscription, type SubscriptionHost } from "./subscription.ts";
+import { integer, partitionNumber, positionField, rackField, refuseField, topicName } from "./validate.ts";
 
 /**
  * The memory for messages that wait for slow clients, divided among all Subscribe streams of this broker. The streams

@@ -1,7 +1,7 @@
-import { type QuireError, toQuireError } from "../base/errors.js";
-import type { NodeId, Offset, Term } from "../base/ids.js";
-import type { DataPlane, PartitionReader, Position, ReadTarget } from "../core/broker/data-plane-port.js";
-import type { SubscribeCount } from "./connections/subscribe-counts.js";
+import { type QuireError, toQuireError } from "../base/errors.ts";
+import type { NodeId, Offset, Term } from "../base/ids.ts";
+import type { DataPlane, PartitionReader, Position, ReadTarget } from "../core/broker/data-plane-port.ts";
+import type { SubscribeCount } from "./connections/subscribe-counts.ts";
 
 /** The stream to which a subscription belongs. */
 export interface SubscriptionHost {

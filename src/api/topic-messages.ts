@@ -1,19 +1,19 @@
 /** Converts topics to messages and back. */
 
-import { QuireError } from "../base/errors.js";
-import { nodeId, term } from "../base/ids.js";
-import { compactionOf } from "../base/topics/cleanup.js";
-import type { TopicChange, TopicRequest, TopicSettings } from "../core/cluster/view.js";
-import type { TopicDescription } from "../server/routing/request-types.js";
+import { QuireError } from "../base/errors.ts";
+import { nodeId, term } from "../base/ids.ts";
+import { compactionOf } from "../base/topics/cleanup.ts";
+import type { TopicChange, TopicRequest, TopicSettings } from "../core/cluster/view.ts";
+import type { TopicDescription } from "../server/routing/request-types.ts";
 import type {
   CreateTopicRequest,
   TopicMessage,
   TopicSettingsMessage,
   UpdateTopicRequest,
-} from "../wire/generated/messages.js";
-import { growthMessages, growthsFrom } from "../wire/messages/admin-messages.js";
-import type { Init } from "../wire/messages/messages.js";
-import { settingPaths, settingsFrom, settingsMessage } from "../wire/messages/topic-settings-message.js";
+} from "../wire/generated/messages.ts";
+import { growthMessages, growthsFrom } from "../wire/messages/admin-messages.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import { settingPaths, settingsFrom, settingsMessage } from "../wire/messages/topic-settings-message.ts";
 
 export const topicMessage = (topic: TopicDescription): Init<TopicMessage> => ({
   name: topic.name,

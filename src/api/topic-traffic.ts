@@ -1,21 +1,21 @@
 /** Answers `GetTopicTraffic`. The README of server/routing/traffic has the design. */
-import type { Permission } from "../base/access/access.js";
-import { ruleNameOf, ruleNameOfVhost } from "../base/access/scoped-rule-names.js";
-import { type CallContext, maySee } from "../base/call-context.js";
-import { filterSliced, runSliced } from "../base/scheduler/sliced.js";
-import { PARTY_COUNT, type PartyName, partyName, type TopicTraffic } from "../base/traffic/topic-traffic.js";
-import type { ScheduleInfo } from "../core/cluster/queue-info.js";
-import { onCluster } from "../server/routing/needs.js";
-import { findTopic } from "../server/routing/topics.js";
-import type { TrafficReport } from "../server/routing/traffic/broker-traffic.js";
-import { MergedSide, TrafficReports } from "../server/routing/traffic/cluster-traffic.js";
-import type { PartyRow } from "../server/routing/traffic/party-rows.js";
-import { groupSubject } from "../server/routing/traffic/traffic-book.js";
-import type { GroupProgress } from "../server/statistics/group-progress.js";
-import type { QueueProgress } from "../server/statistics/queue-progress.js";
-import type { GetTopicTrafficRequest } from "../wire/generated/messages.js";
-import type { Edge } from "./edge.js";
-import { integerOr, topicName } from "./validate.js";
+import type { Permission } from "../base/access/access.ts";
+import { ruleNameOf, ruleNameOfVhost } from "../base/access/scoped-rule-names.ts";
+import { type CallContext, maySee } from "../base/call-context.ts";
+import { filterSliced, runSliced } from "../base/scheduler/sliced.ts";
+import { PARTY_COUNT, type PartyName, partyName, type TopicTraffic } from "../base/traffic/topic-traffic.ts";
+import type { ScheduleInfo } from "../core/cluster/queue-info.ts";
+import { onCluster } from "../server/routing/needs.ts";
+import { findTopic } from "../server/routing/topics.ts";
+import type { TrafficReport } from "../server/routing/traffic/broker-traffic.ts";
+import { MergedSide, TrafficReports } from "../server/routing/traffic/cluster-traffic.ts";
+import type { PartyRow } from "../server/routing/traffic/party-rows.ts";
+import { groupSubject } from "../server/routing/traffic/traffic-book.ts";
+import type { GroupProgress } from "../server/statistics/group-progress.ts";
+import type { QueueProgress } from "../server/statistics/queue-progress.ts";
+import type { GetTopicTrafficRequest } from "../wire/generated/messages.ts";
+import type { Edge } from "./edge.ts";
+import { integerOr, topicName } from "./validate.ts";
 
 /** The members of further groups are listed as readers too. This keeps the request between brokers small. */
 const ASKED_GROUPS_MAX = 5_000;

@@ -4,24 +4,24 @@
  * direct connection, also if this broker dies.
  */
 
-import { QuireError } from "../base/errors.js";
-import { features } from "../base/feature-level.js";
-import type { NodeId } from "../base/ids.js";
-import { notConnected, requireFeature } from "../base/refusals.js";
-import { isLarge } from "../base/topics/size-limits.js";
-import type { LocalQueues } from "../core/broker/queues/local-queues.js";
-import type { BrokerInfo, ClusterView } from "../core/cluster/view.js";
-import type { ActiveCall } from "../server/listener/grpc/active-call.js";
-import type { ServerStream } from "../server/listener/grpc/server-stream.js";
-import type { BrokerStream, BrokerStreamEvents, BrokerStreams } from "../wire/broker-streams.js";
-import { DESTINATION_KEY, isTunnelled, tunnelHeaders } from "../wire/forwarding.js";
-import type { ProduceRequest } from "../wire/messages/messages.js";
-import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "../wire/method.js";
-import { produceService, transactionService } from "../wire/services.js";
-import type { BrokerCalls } from "./broker-calls.js";
-import { tunnelledSubscriptions } from "./connections/tunnelled-subscriptions.js";
-import type { MethodTable } from "./method-row.js";
-import { type Sized, TunnelledStream } from "./tunnelled-stream.js";
+import { QuireError } from "../base/errors.ts";
+import { features } from "../base/feature-level.ts";
+import type { NodeId } from "../base/ids.ts";
+import { notConnected, requireFeature } from "../base/refusals.ts";
+import { isLarge } from "../base/topics/size-limits.ts";
+import type { LocalQueues } from "../core/broker/queues/local-queues.ts";
+import type { BrokerInfo, ClusterView } from "../core/cluster/view.ts";
+import type { ActiveCall } from "../server/listener/grpc/active-call.ts";
+import type { ServerStream } from "../server/listener/grpc/server-stream.ts";
+import type { BrokerStream, BrokerStreamEvents, BrokerStreams } from "../wire/broker-streams.ts";
+import { DESTINATION_KEY, isTunnelled, tunnelHeaders } from "../wire/forwarding.ts";
+import type { ProduceRequest } from "../wire/messages/messages.ts";
+import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "../wire/method.ts";
+import { produceService, transactionService } from "../wire/services.ts";
+import type { BrokerCalls } from "./broker-calls.ts";
+import { tunnelledSubscriptions } from "./connections/tunnelled-subscriptions.ts";
+import type { MethodTable } from "./method-row.ts";
+import { type Sized, TunnelledStream } from "./tunnelled-stream.ts";
 
 type Method = UnaryMethod<unknown, unknown> | ServerStreamMethod<unknown, unknown> | BidiMethod<unknown, unknown>;
 

@@ -1,8 +1,8 @@
-import type { QuireError } from "../base/errors.js";
-import { KIB } from "../base/limits.js";
-import { type BidiHandler, BidiStream, type ServerStream } from "../server/listener/grpc/server-stream.js";
-import type { BrokerStream, BrokerStreamEvents } from "../wire/broker-streams.js";
-import type { MessageObserver } from "./connections/tunnelled-subscriptions.js";
+import type { QuireError } from "../base/errors.ts";
+import { KIB } from "../base/limits.ts";
+import { type BidiHandler, BidiStream, type ServerStream } from "../server/listener/grpc/server-stream.ts";
+import type { BrokerStream, BrokerStreamEvents } from "../wire/broker-streams.ts";
+import type { MessageObserver } from "./connections/tunnelled-subscriptions.ts";
 
 /** The limit on the bytes that wait for the client. It is small, because each of thousands of streams may reach it. */
 const WAITING_BYTES_MAX = 64 * KIB;

@@ -3,18 +3,18 @@
  * its comment names another reason.
  */
 
-import { QuireError, type Reason } from "../base/errors.js";
-import { features } from "../base/feature-level.js";
-import { compileFilter, type RecordMatcher } from "../base/filters/compile-filter.js";
-import { normalFilter } from "../base/filters/filter.js";
-import { type NodeId, nodeId, type Offset, offset } from "../base/ids.js";
-import { limits } from "../base/limits.js";
-import { checkGroupName, checkProducerName, checkQueueGroupName, checkTopicName } from "../base/names.js";
-import { Acks, type AcksName } from "../base/records/record-batch.js";
-import { requireFeature } from "../base/refusals.js";
-import type { Position } from "../core/broker/data-plane-port.js";
-import type { FilterMessage } from "../wire/messages/messages.js";
-import { NamedPosition, type PositionMessage } from "../wire/messages/messages.js";
+import { QuireError, type Reason } from "../base/errors.ts";
+import { features } from "../base/feature-level.ts";
+import { compileFilter, type RecordMatcher } from "../base/filters/compile-filter.ts";
+import { normalFilter } from "../base/filters/filter.ts";
+import { type NodeId, nodeId, type Offset, offset } from "../base/ids.ts";
+import { limits } from "../base/limits.ts";
+import { checkGroupName, checkProducerName, checkQueueGroupName, checkTopicName } from "../base/names.ts";
+import { Acks, type AcksName } from "../base/records/record-batch.ts";
+import { requireFeature } from "../base/refusals.ts";
+import type { Position } from "../core/broker/data-plane-port.ts";
+import type { FilterMessage } from "../wire/messages/messages.ts";
+import { NamedPosition, type PositionMessage } from "../wire/messages/messages.ts";
 
 export function refuseField(field: string, problem: string, remedy: string, reason: Reason = "INVALID_FIELD"): never {
   throw new QuireError(reason, `${field} ${problem}; ${remedy}`, {

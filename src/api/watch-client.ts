@@ -1,7 +1,7 @@
-import type { CallContext } from "../base/call-context.js";
-import { relayedWorkLimits } from "../base/limits.js";
-import { onAbort } from "../base/on-abort.js";
-import type { Edge } from "./edge.js";
+import type { CallContext } from "../base/call-context.ts";
+import { relayedWorkLimits } from "../base/limits.ts";
+import { onAbort } from "../base/on-abort.ts";
+import type { Edge } from "./edge.ts";
 
 export interface ClientWatch {
   /** The time for which the client may answer no ping. A minimum applies. */

@@ -3,12 +3,12 @@
  * metadata. It therefore lets a better connected broker answer the requests that describe the cluster to an operator.
  * Relaying only the reports would leave its metadata old.
  */
-import type { CallContext } from "../base/call-context.js";
-import type { BrokerInfo } from "../core/cluster/view.js";
-import type { Snapshot } from "../server/statistics/snapshot.js";
-import type { Init } from "../wire/messages/messages.js";
-import type { UnaryMethod } from "../wire/method.js";
-import type { Edge } from "./edge.js";
+import type { CallContext } from "../base/call-context.ts";
+import type { BrokerInfo } from "../core/cluster/view.ts";
+import type { Snapshot } from "../server/statistics/snapshot.ts";
+import type { Init } from "../wire/messages/messages.ts";
+import type { UnaryMethod } from "../wire/method.ts";
+import type { Edge } from "./edge.ts";
 
 type Handler<Request, Response> = (edge: Edge, request: Request, context: CallContext) => Promise<Init<Response>>;
 

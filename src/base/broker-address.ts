@@ -1,5 +1,5 @@
 /** Reads the addresses of brokers as people write them. */
-import { shown } from "./shown.js";
+import { shown } from "./shown.ts";
 
 const CLIENT_PORT = 9701;
 /** The accepted schemes, with their default ports. */

@@ -1,5 +1,5 @@
 /** The port for an ordered stream of bytes between two brokers. */
-import type { QuireError } from "./errors.js";
+import type { QuireError } from "./errors.ts";
 
 /** After the end of the pipe, both methods do nothing. */
 export interface BytePipe {

@@ -1,7 +1,7 @@
-import type { CredentialKind, Permissions } from "./access/access.js";
-import type { SubscriptionLog } from "./connections/subscription-log.js";
-import type { Clock } from "./ports.js";
-import type { ClientLane } from "./scheduler/scheduler.js";
+import type { CredentialKind, Permissions } from "./access/access.ts";
+import type { SubscriptionLog } from "./connections/subscription-log.ts";
+import type { Clock } from "./ports.ts";
+import type { ClientLane } from "./scheduler/scheduler.ts";
 
 /** The client that made a call, or the broker itself for its own calls. */
 export interface Caller {

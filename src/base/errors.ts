@@ -3,8 +3,8 @@
  *
  * A `QuireError` is an answer to the user. A broken invariant is an `InvariantError`, which stops the broker.
  */
-import { shareInstances } from "./share-instances.js";
-import { abridged } from "./shown.js";
+import { shareInstances } from "./share-instances.ts";
+import { abridged } from "./shown.ts";
 
 /** Status codes of gRPC by name (grpc/grpc, doc/statuscodes.md). */
 export const GrpcStatus = {

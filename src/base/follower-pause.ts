@@ -1,4 +1,4 @@
-import { Backoff } from "./retry.js";
+import { Backoff } from "./retry.ts";
 
 const PAUSE_MS_MIN = 500;
 const PAUSE_MS_MAX = 30_000;

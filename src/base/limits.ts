@@ -2,7 +2,7 @@
  * Limits that several parts of Quire share, and assertions about the relations between them. Sizes and counts are
  * maxima. Operators cannot change the limits, but some are the bounds or defaults of settings (`config/`).
  */
-import { assert } from "./assert.js";
+import { assert } from "./assert.ts";
 
 export const KIB = 1024;
 export const MIB = 1024 * KIB;

@@ -1,7 +1,7 @@
-import { QuireError } from "./errors.js";
-import { type Feature, features } from "./feature-level.js";
-import { limits } from "./limits.js";
-import { requireFeature } from "./refusals.js";
+import { QuireError } from "./errors.ts";
+import { type Feature, features } from "./feature-level.ts";
+import { limits } from "./limits.ts";
+import { requireFeature } from "./refusals.ts";
 
 const SMALL_LETTERS = { pattern: /^[a-z0-9._-]+$/, text: "a-z 0-9 . _ -" };
 const BOTH_CASES = { pattern: /^[A-Za-z0-9._-]+$/, text: "A-Z a-z 0-9 . _ -" };

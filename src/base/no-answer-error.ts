@@ -1,4 +1,4 @@
-import { QuireError } from "./errors.js";
+import { QuireError } from "./errors.ts";
 
 /**
  * The error of a request that another broker did not answer. `cause` is the original failure, whose reason and message

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { InFlightMap } from "./algorithms/in-flight-map.js";
+import { InFlightMap } from "./algorithms/in-flight-map.ts";
 
 /**
  * The callbacks of one signal. They share a listener, because `addEventListener` visits all listeners that the signal

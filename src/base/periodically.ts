@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "./ports.js";
+import type { Clock, Timer } from "./ports.ts";
 
 /**
  * Like `Clock.every`, for work that a program can observe, such as an expiry. A test cluster also runs it wherever its

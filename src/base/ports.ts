@@ -2,7 +2,7 @@
  * Interfaces that a real process and the simulation implement differently. Only their implementations may read the
  * system's clock, draw random numbers or set timers; the linter enforces this.
  */
-import type { CoreMetrics, LabelValues, MetricName, MetricTable } from "./metrics/metrics.js";
+import type { CoreMetrics, LabelValues, MetricName, MetricTable } from "./metrics/metrics.ts";
 
 /** A timer that a `Clock` has started. `cancel` prevents all further calls to the timer's function. */
 export interface Timer {

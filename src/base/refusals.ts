@@ -1,8 +1,8 @@
 /** Errors that several parts of a broker throw, with the same message and details everywhere. */
 
-import { QuireError } from "./errors.js";
-import { type Feature, features, OLDEST_FEATURE_LEVEL, supports } from "./feature-level.js";
-import type { NodeId, Term } from "./ids.js";
+import { QuireError } from "./errors.ts";
+import { type Feature, features, OLDEST_FEATURE_LEVEL, supports } from "./feature-level.ts";
+import type { NodeId, Term } from "./ids.ts";
 
 export const topicNotFound = (topic: string): QuireError =>
   new QuireError(

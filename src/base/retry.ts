@@ -1,6 +1,6 @@
 /** Decides whether and when a failed request is retried. */
-import type { QuireError } from "./errors.js";
-import type { Random } from "./ports.js";
+import type { QuireError } from "./errors.ts";
+import type { Random } from "./ports.ts";
 
 export interface RetryDelays {
   readonly retryDelayMsMin: number;

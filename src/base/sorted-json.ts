@@ -1,4 +1,4 @@
-import { isJsonObject } from "./is-json-object.js";
+import { isJsonObject } from "./is-json-object.ts";
 
 /** Returns JSON in which the keys of every object are sorted, so that equal values have equal texts. */
 export const sortedJson = (value: unknown): string =>

@@ -1,4 +1,4 @@
-import { QuireError } from "./errors.js";
+import { QuireError } from "./errors.ts";
 
 /** A write that an object store has refused for lack of space. Deletions may still work. */
 export class StoreFull extends QuireError {}

@@ -2,7 +2,7 @@
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { monitorEventLoopDelay, performance as nodePerformance } from "node:perf_hooks";
-import type { Clock, EventLoopWatch, ProcessUsage, Random, Timer } from "./ports.js";
+import type { Clock, EventLoopWatch, ProcessUsage, Random, Timer } from "./ports.ts";
 
 /** Measures garbage collections and the delay of the event loop. */
 export { constants as performanceConstants, monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks";

@@ -1,5 +1,5 @@
-import { onAbort } from "./on-abort.js";
-import type { Clock } from "./ports.js";
+import { onAbort } from "./on-abort.ts";
+import type { Clock } from "./ports.ts";
 
 /** About 25 days. Node runs a timer with a longer delay after 1 ms. */
 export const DELAY_MS_MAX = 2 ** 31 - 1;

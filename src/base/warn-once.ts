@@ -1,4 +1,4 @@
-import type { Logger } from "./ports.js";
+import type { Logger } from "./ports.ts";
 
 /** For each logger. Clients can invent keys, such as those of a policy. */
 export const WARNED_KEYS_MAX = 100;

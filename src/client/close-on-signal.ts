@@ -1,8 +1,8 @@
 /** Closes clients when the process is asked to stop. All clients share one listener for each signal. */
 import { constants } from "node:os";
-import type { Timer } from "../base/ports.js";
-import { systemClock } from "../base/system-ports.js";
-import { checkNames, checkNumber } from "./options/option-checks.js";
+import type { Timer } from "../base/ports.ts";
+import { systemClock } from "../base/system-ports.ts";
+import { checkNames, checkNumber } from "./options/option-checks.ts";
 
 export interface CloseOnSignalOptions {
   /**

@@ -1,11 +1,11 @@
-import { holdProcess, processName, systemClock, systemRandom } from "../base/system-ports.js";
-import { dial } from "../wire/channel/grpc-channel.js";
-import { loadCompressor } from "./compression/batch-compressor.js";
-import { startMemberThread } from "./consume/start-member-thread.js";
-import { type ConnectOptions, resolveOptions } from "./options/connect-options.js";
-import { Isolation } from "./queue/isolation.js";
-import { Quire } from "./quire.js";
-import type { ClientPorts } from "./shared/client-ports.js";
+import { holdProcess, processName, systemClock, systemRandom } from "../base/system-ports.ts";
+import { dial } from "../wire/channel/grpc-channel.ts";
+import { loadCompressor } from "./compression/batch-compressor.ts";
+import { startMemberThread } from "./consume/start-member-thread.ts";
+import { type ConnectOptions, resolveOptions } from "./options/connect-options.ts";
+import { Isolation } from "./queue/isolation.ts";
+import { Quire } from "./quire.ts";
+import type { ClientPorts } from "./shared/client-ports.ts";
 
 /** Connects through the real network. `load-and-connect.ts` has the public function. */
 export const connect = (options: ConnectOptions): Promise<Quire> => connectWith(options, systemClientPorts);

@@ -1,5 +1,5 @@
-import type { ConnectOptions } from "./options/connect-options.js";
-import type { Quire } from "./quire.js";
+import type { ConnectOptions } from "./options/connect-options.ts";
+import type { Quire } from "./quire.ts";
 
 /** `ConnectOptions.brokers` stays a list, because programs read it. */
 type Addresses = string | readonly string[];
@@ -26,7 +26,7 @@ export async function connect(
   others?: Omit<ConnectOptions, "brokers">,
 ): Promise<Quire> {
   const given = snapshotOf((isAddresses(first) ? { ...others, brokers: first } : first) as ConnectOptions);
-  const client = await import("./connect.js");
+  const client = await import("./connect.ts");
   return await client.connect(given);
 }
 

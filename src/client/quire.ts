@@ -1,49 +1,49 @@
-import { features } from "../base/feature-level.js";
-import { checkTopicName } from "../base/names.js";
-import { requireFeature } from "../base/refusals.js";
-import { aborted, pause } from "../base/waiting.js";
-import { type ClassOf, type ProtocolMethods, protocolClasses } from "../installed/client.js";
-import { ClientConnections } from "./admin/client-connections.js";
-import type { ClusterDescription } from "./admin/cluster-description.js";
-import { type ClusterStatus, clusterStatus } from "./admin/cluster-status.js";
-import type { Groups } from "./admin/groups.js";
-import { Operations } from "./admin/operations.js";
-import type { Security } from "./admin/security.js";
-import type { Statistics } from "./admin/statistics.js";
-import type { ListTopicsOptions, TopicDescription } from "./admin/topic-description.js";
-import { Transactions } from "./admin/transactions.js";
-import type { BackupCalls } from "./backup/backup-calls.js";
-import type { StoreCalls } from "./backup/store-calls.js";
-import { type ClientParts, createClientParts } from "./client-parts.js";
-import { type CloseOnSignalOptions, closeOnSignal } from "./close-on-signal.js";
-import type { BatchCompressor } from "./compression/batch-compressor.js";
-import type { CallLimits } from "./connection/calls.js";
-import { closedError } from "./connection/connections.js";
-import type { ConnectionParts } from "./connection/plain-calls.js";
+import { features } from "../base/feature-level.ts";
+import { checkTopicName } from "../base/names.ts";
+import { requireFeature } from "../base/refusals.ts";
+import { aborted, pause } from "../base/waiting.ts";
+import { type ClassOf, type ProtocolMethods, protocolClasses } from "../installed/client.ts";
+import { ClientConnections } from "./admin/client-connections.ts";
+import type { ClusterDescription } from "./admin/cluster-description.ts";
+import { type ClusterStatus, clusterStatus } from "./admin/cluster-status.ts";
+import type { Groups } from "./admin/groups.ts";
+import { Operations } from "./admin/operations.ts";
+import type { Security } from "./admin/security.ts";
+import type { Statistics } from "./admin/statistics.ts";
+import type { ListTopicsOptions, TopicDescription } from "./admin/topic-description.ts";
+import { Transactions } from "./admin/transactions.ts";
+import type { BackupCalls } from "./backup/backup-calls.ts";
+import type { StoreCalls } from "./backup/store-calls.ts";
+import { type ClientParts, createClientParts } from "./client-parts.ts";
+import { type CloseOnSignalOptions, closeOnSignal } from "./close-on-signal.ts";
+import type { BatchCompressor } from "./compression/batch-compressor.ts";
+import type { CallLimits } from "./connection/calls.ts";
+import { closedError } from "./connection/connections.ts";
+import type { ConnectionParts } from "./connection/plain-calls.ts";
 import {
   type ConsumeSubscription,
   type ConsumeTopicsOptions,
   resolveTopicsOptions,
-} from "./consume/consume-options.js";
-import type { Consumer } from "./consume/consumer.js";
-import { Copier } from "./copy/copier.js";
-import type { Handler, TransactionalHandler } from "./handlers/handler.js";
-import type { ClientOptions } from "./options/connect-options.js";
-import { checkNames } from "./options/option-checks.js";
-import { type ListQueuesOptions, listQueues } from "./queue/queue.js";
-import type { QueueDescription } from "./queue/queue-description.js";
-import type { ScheduleDescription } from "./queue/schedules.js";
-import type { Worker } from "./queue/worker.js";
-import { Schemas } from "./registry/schemas.js";
-import { replyTopicName, unconverted } from "./request/reply-topic.js";
-import { SCHEMA_NAMES, type SchemaTopicOptions } from "./schema/schema-options.js";
-import { TopicSchema } from "./schema/topic-schema.js";
-import type { ClientPorts } from "./shared/client-ports.js";
-import { json, type Serializer } from "./shared/serializers.js";
-import { Topic } from "./topic.js";
-import type { Flow, FlowResult } from "./transaction/flow-plan.js";
-import type { Transaction } from "./transaction/transaction.js";
-import type { TransactionOptions, TransactionResult } from "./transaction/transaction-runner.js";
+} from "./consume/consume-options.ts";
+import type { Consumer } from "./consume/consumer.ts";
+import { Copier } from "./copy/copier.ts";
+import type { Handler, TransactionalHandler } from "./handlers/handler.ts";
+import type { ClientOptions } from "./options/connect-options.ts";
+import { checkNames } from "./options/option-checks.ts";
+import { type ListQueuesOptions, listQueues } from "./queue/queue.ts";
+import type { QueueDescription } from "./queue/queue-description.ts";
+import type { ScheduleDescription } from "./queue/schedules.ts";
+import type { Worker } from "./queue/worker.ts";
+import { Schemas } from "./registry/schemas.ts";
+import { replyTopicName, unconverted } from "./request/reply-topic.ts";
+import { SCHEMA_NAMES, type SchemaTopicOptions } from "./schema/schema-options.ts";
+import { TopicSchema } from "./schema/topic-schema.ts";
+import type { ClientPorts } from "./shared/client-ports.ts";
+import { json, type Serializer } from "./shared/serializers.ts";
+import { Topic } from "./topic.ts";
+import type { Flow, FlowResult } from "./transaction/flow-plan.ts";
+import type { Transaction } from "./transaction/transaction.ts";
+import type { TransactionOptions, TransactionResult } from "./transaction/transaction-runner.ts";
 
 export interface TopicOptions<Value> {
   /** Converts values to bytes and back. Default: `json()`. */
@@ -107,13 +107,13 @@ export class Quire implements AsyncDisposable {
 
   /** Returns the calls for `quire backup` and `quire restore`. @internal */
   async backupCalls(): Promise<BackupCalls> {
-    const { BackupCalls } = await import("./backup/backup-calls.js");
+    const { BackupCalls } = await import("./backup/backup-calls.ts");
     return new BackupCalls(this.#parts);
   }
 
   /** Returns the calls for `quire restore --attach`. @internal */
   async storeCalls(): Promise<StoreCalls> {
-    const { StoreCalls } = await import("./backup/store-calls.js");
+    const { StoreCalls } = await import("./backup/store-calls.ts");
     return new StoreCalls(this.#parts);
   }
 

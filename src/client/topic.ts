@@ -1,25 +1,25 @@
-import { limits as sizeLimits } from "../base/limits.js";
-import { abortable } from "../base/waiting.js";
-import type { Admin } from "./admin/admin.js";
+import { limits as sizeLimits } from "../base/limits.ts";
+import { abortable } from "../base/waiting.ts";
+import type { Admin } from "./admin/admin.ts";
 import type {
   CreateTopicOptions,
   DescribeTopicOptions,
   PartitionDescription,
   TopicDescription,
   UpdateTopicOptions,
-} from "./admin/topic-description.js";
-import type { CallLimits } from "./connection/calls.js";
+} from "./admin/topic-description.ts";
+import type { CallLimits } from "./connection/calls.ts";
 import {
   type ConsumeEachOptions,
   type ConsumeOptions,
   resolveConsumeEachOptions,
   resolveTopicOptions,
-} from "./consume/consume-options.js";
-import type { Consumer } from "./consume/consumer.js";
-import type { Consumers } from "./consume/consumers.js";
-import { recordLoop } from "./consume/record-loop.js";
-import type { Handler, TransactionalHandler } from "./handlers/handler.js";
-import { type SendAllOptions, type SendAllResult, sendAll } from "./produce/send-all.js";
+} from "./consume/consume-options.ts";
+import type { Consumer } from "./consume/consumer.ts";
+import type { Consumers } from "./consume/consumers.ts";
+import { recordLoop } from "./consume/record-loop.ts";
+import type { Handler, TransactionalHandler } from "./handlers/handler.ts";
+import { type SendAllOptions, type SendAllResult, sendAll } from "./produce/send-all.ts";
 import {
   checkSendOptions,
   type Headers,
@@ -31,32 +31,32 @@ import {
   type TombstoneOptions,
   withTombstoneKey,
   writeRequest,
-} from "./produce/send-options.js";
-import type { TopicWriter, WriteRequest } from "./produce/topic-writer.js";
-import type { TopicWriters } from "./produce/topic-writers.js";
-import type { BatchHandler } from "./queue/batch-call.js";
-import { resolveBatchOptions, type WorkBatchesOptions } from "./queue/batch-options.js";
-import type { JobHandler } from "./queue/job.js";
-import { Queue } from "./queue/queue.js";
-import type { ResultWaits } from "./queue/result-waits.js";
-import type { ScheduleDescription, ScheduleOptions, Schedules } from "./queue/schedules.js";
-import { type ResolvedWorkOptions, resolveWorkOptions, type WorkOptions } from "./queue/work-options.js";
-import type { Worker } from "./queue/worker.js";
-import type { Workers } from "./queue/workers.js";
-import type { OffsetLookup } from "./read/offset-lookup.js";
-import { checkPartitions, type OffsetsOptions, partitionsToRead, type ReadOptions } from "./read/read-options.js";
-import { Reader, type ReaderParts } from "./read/reader.js";
-import type { ReceivedRecord } from "./read/received-record.js";
-import { toPositionMessage } from "./read/topic-position.js";
-import { ensureReplyTopic, type ReplyTopic } from "./request/reply-topic.js";
-import type { RequestHandler, RequestOptions, RespondOptions } from "./request/request-options.js";
-import type { Requester } from "./request/requester.js";
-import { isOverdue, refuseRequest, respond, workOptionsOf } from "./request/responder.js";
-import type { Responders } from "./request/responders.js";
-import type { Serializer } from "./shared/serializers.js";
-import { Table } from "./table/table.js";
-import type { TableOptions } from "./table/table-options.js";
-import type { AddHeaders, Tracing } from "./tracing/tracing.js";
+} from "./produce/send-options.ts";
+import type { TopicWriter, WriteRequest } from "./produce/topic-writer.ts";
+import type { TopicWriters } from "./produce/topic-writers.ts";
+import type { BatchHandler } from "./queue/batch-call.ts";
+import { resolveBatchOptions, type WorkBatchesOptions } from "./queue/batch-options.ts";
+import type { JobHandler } from "./queue/job.ts";
+import { Queue } from "./queue/queue.ts";
+import type { ResultWaits } from "./queue/result-waits.ts";
+import type { ScheduleDescription, ScheduleOptions, Schedules } from "./queue/schedules.ts";
+import { type ResolvedWorkOptions, resolveWorkOptions, type WorkOptions } from "./queue/work-options.ts";
+import type { Worker } from "./queue/worker.ts";
+import type { Workers } from "./queue/workers.ts";
+import type { OffsetLookup } from "./read/offset-lookup.ts";
+import { checkPartitions, type OffsetsOptions, partitionsToRead, type ReadOptions } from "./read/read-options.ts";
+import { Reader, type ReaderParts } from "./read/reader.ts";
+import type { ReceivedRecord } from "./read/received-record.ts";
+import { toPositionMessage } from "./read/topic-position.ts";
+import { ensureReplyTopic, type ReplyTopic } from "./request/reply-topic.ts";
+import type { RequestHandler, RequestOptions, RespondOptions } from "./request/request-options.ts";
+import type { Requester } from "./request/requester.ts";
+import { isOverdue, refuseRequest, respond, workOptionsOf } from "./request/responder.ts";
+import type { Responders } from "./request/responders.ts";
+import type { Serializer } from "./shared/serializers.ts";
+import { Table } from "./table/table.ts";
+import type { TableOptions } from "./table/table-options.ts";
+import type { AddHeaders, Tracing } from "./tracing/tracing.ts";
 
 /** @internal */
 export interface TopicParts<Value> extends ReaderParts<Value> {

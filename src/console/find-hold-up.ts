@@ -1,5 +1,5 @@
-import { formatDuration } from "../base/text/format.js";
-import type { TransactionList } from "../client/index.js";
+import { formatDuration } from "../base/text/format.ts";
+import type { TransactionList } from "../client/index.ts";
 
 /** Younger transactions are normal, and do not explain a wait that a person notices. */
 const NOTICED_MS = 1_000;

@@ -1,8 +1,8 @@
-import { amqpProtocol } from "../protocols/amqp/amqp-protocol.js";
-import { kafkaProtocol } from "../protocols/kafka/kafka-protocol.js";
-import { mqttProtocol } from "../protocols/mqtt/mqtt-protocol.js";
-import type { Protocol } from "../protocols/protocol.js";
-import { rocketmqProtocol } from "../protocols/rocketmq/rocketmq-protocol.js";
+import { amqpProtocol } from "../protocols/amqp/amqp-protocol.ts";
+import { kafkaProtocol } from "../protocols/kafka/kafka-protocol.ts";
+import { mqttProtocol } from "../protocols/mqtt/mqtt-protocol.ts";
+import type { Protocol } from "../protocols/protocol.ts";
+import { rocketmqProtocol } from "../protocols/rocketmq/rocketmq-protocol.ts";
 
 /** The protocols that a broker runs. They start and stop in this order. */
 export const protocols: readonly Protocol[] = [

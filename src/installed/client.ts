@@ -1,8 +1,8 @@
-import type { Calls } from "../client/connection/calls.js";
-import type { ClientOptions } from "../client/options/connect-options.js";
-import { AmqpAdmin } from "../protocols/amqp/client/amqp.js";
-import { MqttAdmin } from "../protocols/mqtt/client/mqtt.js";
-import { HalfMessages as RocketmqHalfMessages } from "../protocols/rocketmq/client/half-messages.js";
+import type { Calls } from "../client/connection/calls.ts";
+import type { ClientOptions } from "../client/options/connect-options.ts";
+import { AmqpAdmin } from "../protocols/amqp/client/amqp.ts";
+import { MqttAdmin } from "../protocols/mqtt/client/mqtt.ts";
+import { HalfMessages as RocketmqHalfMessages } from "../protocols/rocketmq/client/half-messages.ts";
 
 /** The methods that the protocols add to `Quire`. */
 export interface ProtocolMethods {

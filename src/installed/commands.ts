@@ -1,8 +1,8 @@
-import type { RuleCheck } from "../cli/access/rule-warnings.js";
-import type { Commands } from "../cli/command-line/command-table.js";
-import { amqpCommands, amqpRuleCheck } from "../protocols/amqp/tools/amqp-commands.js";
-import { mqttCommands, mqttRuleCheck } from "../protocols/mqtt/tools/mqtt-commands.js";
-import { rocketmqCommands } from "../protocols/rocketmq/tools/rocketmq-commands.js";
+import type { RuleCheck } from "../cli/access/rule-warnings.ts";
+import type { Commands } from "../cli/command-line/command-table.ts";
+import { amqpCommands, amqpRuleCheck } from "../protocols/amqp/tools/amqp-commands.ts";
+import { mqttCommands, mqttRuleCheck } from "../protocols/mqtt/tools/mqtt-commands.ts";
+import { rocketmqCommands } from "../protocols/rocketmq/tools/rocketmq-commands.ts";
 
 /** The commands of the protocols, in the order of `quire --help`. */
 export const protocolCommands: Commands = {

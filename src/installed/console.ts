@@ -1,7 +1,7 @@
-import type { Route } from "../console/api/routes.js";
-import { amqpRoutes } from "../protocols/amqp/tools/amqp-routes.js";
-import { mqttRoutes } from "../protocols/mqtt/tools/mqtt-routes.js";
-import { rocketmqRoutes } from "../protocols/rocketmq/tools/rocketmq-routes.js";
+import type { Route } from "../console/api/routes.ts";
+import { amqpRoutes } from "../protocols/amqp/tools/amqp-routes.ts";
+import { mqttRoutes } from "../protocols/mqtt/tools/mqtt-routes.ts";
+import { rocketmqRoutes } from "../protocols/rocketmq/tools/rocketmq-routes.ts";
 
 /** The requests of the protocols' pages in the console. */
 export const protocolRoutes: readonly Route[] = [

@@ -1,5 +1,5 @@
-import type { Quire } from "../client/index.js";
-import { mqttGrowthNotes } from "../protocols/mqtt/tools/growth-notes.js";
+import type { Quire } from "../client/index.ts";
+import { mqttGrowthNotes } from "../protocols/mqtt/tools/growth-notes.ts";
 
 interface GrowthNotes {
   /** What `find` looks at, for the message that it has failed. */

@@ -1,8 +1,8 @@
-import { coreMetrics, type MetricTable } from "../base/metrics/metrics.js";
-import { amqpMetrics } from "../protocols/amqp/model/amqp-metrics.js";
-import { kafkaMetrics } from "../protocols/kafka/model/kafka-metrics.js";
-import { mqttMetrics } from "../protocols/mqtt/model/mqtt-metrics.js";
-import { rocketmqMetrics } from "../protocols/rocketmq/model/rocketmq-metrics.js";
+import { coreMetrics, type MetricTable } from "../base/metrics/metrics.ts";
+import { amqpMetrics } from "../protocols/amqp/model/amqp-metrics.ts";
+import { kafkaMetrics } from "../protocols/kafka/model/kafka-metrics.ts";
+import { mqttMetrics } from "../protocols/mqtt/model/mqtt-metrics.ts";
+import { rocketmqMetrics } from "../protocols/rocketmq/model/rocketmq-metrics.ts";
 
 /** All metrics of a broker. */
 export const installedMetrics = {

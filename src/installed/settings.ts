@@ -1,8 +1,8 @@
-import type { ProtocolSettings } from "../base/settings/protocol-settings.js";
-import { amqpSettings } from "../protocols/amqp/model/amqp-settings.js";
-import { kafkaSettings } from "../protocols/kafka/model/kafka-settings.js";
-import { mqttSettings } from "../protocols/mqtt/model/mqtt-settings.js";
-import { rocketmqSettings } from "../protocols/rocketmq/model/rocketmq-settings.js";
+import type { ProtocolSettings } from "../base/settings/protocol-settings.ts";
+import { amqpSettings } from "../protocols/amqp/model/amqp-settings.ts";
+import { kafkaSettings } from "../protocols/kafka/model/kafka-settings.ts";
+import { mqttSettings } from "../protocols/mqtt/model/mqtt-settings.ts";
+import { rocketmqSettings } from "../protocols/rocketmq/model/rocketmq-settings.ts";
 
 /** The listeners and settings of the protocols. */
 export const protocolSettings: readonly ProtocolSettings[] = [

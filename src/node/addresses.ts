@@ -1,21 +1,21 @@
 /** The addresses on which a broker listens, and those at which clients and other brokers reach it. */
 
 import { createServer, isIP } from "node:net";
-import { hostOf, isWildcard, portOf } from "../base/address.js";
-import type { AddressByProtocol } from "../base/cluster/listener-addresses.js";
-import { QuireError } from "../base/errors.js";
-import { type NodeId, nodeId } from "../base/ids.js";
-import type { FoundingPeer } from "../core/cluster/formation/peer-list.js";
-import type { BrokerInfo } from "../core/cluster/view.js";
+import { hostOf, isWildcard, portOf } from "../base/address.ts";
+import type { AddressByProtocol } from "../base/cluster/listener-addresses.ts";
+import { QuireError } from "../base/errors.ts";
+import { type NodeId, nodeId } from "../base/ids.ts";
+import type { FoundingPeer } from "../core/cluster/formation/peer-list.ts";
+import type { BrokerInfo } from "../core/cluster/view.ts";
 import {
   type ConfiguredListener,
   listenersOn,
   managementPortsOn,
   sharedSettingsOf,
-} from "../server/config/listeners.js";
-import type { Config } from "../server/config/settings.js";
-import type { BrokerPorts } from "./broker-ports.js";
-import type { HeldPorts } from "./held-ports.js";
+} from "../server/config/listeners.ts";
+import type { Config } from "../server/config/settings.ts";
+import type { BrokerPorts } from "./broker-ports.ts";
+import type { HeldPorts } from "./held-ports.ts";
 
 export interface ListenerAddresses {
   readonly name: string;

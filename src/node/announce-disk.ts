@@ -1,8 +1,8 @@
-import type { DiskHealth } from "../base/cluster/disk-health.js";
-import type { DiskRoom } from "../base/cluster/disk-room.js";
-import type { LocalView } from "../core/cluster/local-view.js";
-import type { PeerNetwork } from "../core/links/peer-network.js";
-import type { BrokerContext } from "./broker-context.js";
+import type { DiskHealth } from "../base/cluster/disk-health.ts";
+import type { DiskRoom } from "../base/cluster/disk-room.ts";
+import type { LocalView } from "../core/cluster/local-view.ts";
+import type { PeerNetwork } from "../core/links/peer-network.ts";
+import type { BrokerContext } from "./broker-context.ts";
 
 const HANDS_OVER = "this broker hands its leaderships to brokers with healthy disks";
 

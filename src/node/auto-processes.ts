@@ -4,14 +4,14 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { QuireError } from "../base/errors.js";
-import { limits } from "../base/limits.js";
-import { nodeFiles } from "../core/storage/disk/node-files.js";
-import { makeLastingPath, replaceFile } from "../core/storage/files.js";
-import { PROCESSES_FILE, placesWithData } from "../server/config/machine-brokers.js";
-import type { ProcessRange } from "../server/config/resolve.js";
-import type { Config } from "../server/config/settings.js";
-import { fittingProcesses, type MachineSize, measureMachine } from "./machine-size.js";
+import { QuireError } from "../base/errors.ts";
+import { limits } from "../base/limits.ts";
+import { nodeFiles } from "../core/storage/disk/node-files.ts";
+import { makeLastingPath, replaceFile } from "../core/storage/files.ts";
+import { PROCESSES_FILE, placesWithData } from "../server/config/machine-brokers.ts";
+import type { ProcessRange } from "../server/config/resolve.ts";
+import type { Config } from "../server/config/settings.ts";
+import { fittingProcesses, type MachineSize, measureMachine } from "./machine-size.ts";
 
 /** The range never leaves out a broker that has data. */
 export function autoProcesses(config: Config, size: MachineSize = measureMachine()): ProcessRange {

@@ -1,19 +1,19 @@
-import type { Logger, Metrics } from "../base/ports.js";
-import type { Scheduler } from "../base/scheduler/scheduler.js";
-import type { FolderPlace } from "../core/broker/tiers/tiers-port.js";
-import type { ClusterMembership } from "../core/cluster/formation/cluster-membership.js";
-import type { BrokerInfo } from "../core/cluster/view.js";
-import type { GrpcFormationPeers } from "../core/links/grpc-formation-peers.js";
-import type { PeerClient } from "../core/links/peer-client.js";
-import type { EffectiveConfig } from "../server/config/effective-config.js";
-import type { Config } from "../server/config/settings.js";
-import type { Audit } from "../server/security/audit.js";
-import type { ListenerAddresses } from "./addresses.js";
-import type { BrokerPorts } from "./broker-ports.js";
-import type { BrokerTransport } from "./broker-transport.js";
-import type { Disk } from "./disk.js";
-import type { HeldPorts } from "./held-ports.js";
-import type { SharedDurations } from "./record-durations.js";
+import type { Logger, Metrics } from "../base/ports.ts";
+import type { Scheduler } from "../base/scheduler/scheduler.ts";
+import type { FolderPlace } from "../core/broker/tiers/tiers-port.ts";
+import type { ClusterMembership } from "../core/cluster/formation/cluster-membership.ts";
+import type { BrokerInfo } from "../core/cluster/view.ts";
+import type { GrpcFormationPeers } from "../core/links/grpc-formation-peers.ts";
+import type { PeerClient } from "../core/links/peer-client.ts";
+import type { EffectiveConfig } from "../server/config/effective-config.ts";
+import type { Config } from "../server/config/settings.ts";
+import type { Audit } from "../server/security/audit.ts";
+import type { ListenerAddresses } from "./addresses.ts";
+import type { BrokerPorts } from "./broker-ports.ts";
+import type { BrokerTransport } from "./broker-transport.ts";
+import type { Disk } from "./disk.ts";
+import type { HeldPorts } from "./held-ports.ts";
+import type { SharedDurations } from "./record-durations.ts";
 
 /** The objects that all parts of a `BrokerNode` can use. */
 export interface BrokerContext {

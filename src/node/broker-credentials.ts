@@ -1,13 +1,13 @@
 import type { Socket } from "node:net";
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
 import { CallCredentials, ChannelCredentials, type ChannelOptions, type experimental } from "@grpc/grpc-js";
-import { limits } from "../base/limits.js";
-import type { Clock } from "../base/ports.js";
-import { EXPECTED_NODE, ON_TLS_HANDSHAKE } from "../wire/channel-options.js";
-import { certifiedNodeIds, securityOf } from "../wire/tls/connection-security.js";
-import { explainHandshake } from "../wire/tls/explain-failure.js";
-import type { ReportFailure } from "../wire/tls/failure-log.js";
-import { contextOptions, type MaterialSource, type TlsMaterial } from "../wire/tls/tls-material.js";
+import { limits } from "../base/limits.ts";
+import type { Clock } from "../base/ports.ts";
+import { EXPECTED_NODE, ON_TLS_HANDSHAKE } from "../wire/channel-options.ts";
+import { certifiedNodeIds, securityOf } from "../wire/tls/connection-security.ts";
+import { explainHandshake } from "../wire/tls/explain-failure.ts";
+import type { ReportFailure } from "../wire/tls/failure-log.ts";
+import { contextOptions, type MaterialSource, type TlsMaterial } from "../wire/tls/tls-material.ts";
 
 export interface BrokerCredentialsOptions {
   readonly source: MaterialSource;

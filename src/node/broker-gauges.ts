@@ -1,10 +1,10 @@
-import type { PublicServer } from "../api/server.js";
-import type { LocalDataPlane } from "../core/broker/data-plane.js";
-import { type ReplicationState, ReplicationSurvey } from "../core/cluster/replication-survey.js";
-import type { ClusterView } from "../core/cluster/view.js";
-import type { PeerNetwork } from "../core/links/peer-network.js";
-import type { ReplicaManager } from "../core/replica/replica-ports.js";
-import type { BrokerContext } from "./broker-context.js";
+import type { PublicServer } from "../api/server.ts";
+import type { LocalDataPlane } from "../core/broker/data-plane.ts";
+import { type ReplicationState, ReplicationSurvey } from "../core/cluster/replication-survey.ts";
+import type { ClusterView } from "../core/cluster/view.ts";
+import type { PeerNetwork } from "../core/links/peer-network.ts";
+import type { ReplicaManager } from "../core/replica/replica-ports.ts";
+import type { BrokerContext } from "./broker-context.ts";
 
 interface BrokerGaugesParts {
   readonly view: ClusterView;

@@ -1,20 +1,20 @@
-import { groupBy } from "../base/algorithms/group-by.js";
-import type { Logger, Metrics } from "../base/ports.js";
-import { balancersOf, portsOf } from "../server/config/ports-of.js";
-import type { Config } from "../server/config/settings.js";
-import { dialWith } from "../wire/channel/grpc-channel.js";
-import { ProxyGate } from "../wire/proxy/proxy-gate.js";
-import { STRANGER_CONNECTIONS_MAX, strangerLimits } from "../wire/server/stranger-limits.js";
-import { CertificateFiles } from "../wire/tls/certificate-files.js";
-import type { CertificateExpiry } from "../wire/tls/check-material.js";
-import { limitFailureLog } from "../wire/tls/failure-log.js";
-import { selfSignedSource } from "../wire/tls/self-signed-source.js";
-import type { PortTls } from "../wire/tls/tls-gate.js";
-import type { CreateServer, Dial, ServerSecurity } from "../wire/transport.js";
-import { ProtocolGate } from "../wire/wrong-port/protocol-gate.js";
-import { BrokerCredentials } from "./broker-credentials.js";
-import type { BrokerPorts } from "./broker-ports.js";
-import { withListenerTls } from "./listener-tls.js";
+import { groupBy } from "../base/algorithms/group-by.ts";
+import type { Logger, Metrics } from "../base/ports.ts";
+import { balancersOf, portsOf } from "../server/config/ports-of.ts";
+import type { Config } from "../server/config/settings.ts";
+import { dialWith } from "../wire/channel/grpc-channel.ts";
+import { ProxyGate } from "../wire/proxy/proxy-gate.ts";
+import { STRANGER_CONNECTIONS_MAX, strangerLimits } from "../wire/server/stranger-limits.ts";
+import { CertificateFiles } from "../wire/tls/certificate-files.ts";
+import type { CertificateExpiry } from "../wire/tls/check-material.ts";
+import { limitFailureLog } from "../wire/tls/failure-log.ts";
+import { selfSignedSource } from "../wire/tls/self-signed-source.ts";
+import type { PortTls } from "../wire/tls/tls-gate.ts";
+import type { CreateServer, Dial, ServerSecurity } from "../wire/transport.ts";
+import { ProtocolGate } from "../wire/wrong-port/protocol-gate.ts";
+import { BrokerCredentials } from "./broker-credentials.ts";
+import type { BrokerPorts } from "./broker-ports.ts";
+import { withListenerTls } from "./listener-tls.ts";
 
 /** The channels and servers of a broker, with the TLS and the limits that its settings ask for. */
 export interface BrokerTransport {

@@ -1,5 +1,5 @@
-import { portOf } from "../base/address.js";
-import type { Config } from "../server/config/settings.js";
+import { portOf } from "../base/address.ts";
+import type { Config } from "../server/config/settings.ts";
 
 interface CallTiming {
   /** The pause between two calls of a cluster to its absent founders. */

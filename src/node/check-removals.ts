@@ -1,5 +1,5 @@
-import { nodeId as asNodeId } from "../base/ids.js";
-import { checkDomainsStay, checkEnoughStay } from "../core/cluster/metadata/check-leaving.js";
+import { nodeId as asNodeId } from "../base/ids.ts";
+import { checkDomainsStay, checkEnoughStay } from "../core/cluster/metadata/check-leaving.ts";
 
 /** The number of metadata voters that a cluster has at least, if it has that many machines. */
 const VOTERS = 3;

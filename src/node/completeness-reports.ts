@@ -1,15 +1,15 @@
-import { QuireError } from "../base/errors.js";
-import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
-import type { Clock } from "../base/ports.js";
-import type { Lane, Scheduler } from "../base/scheduler/scheduler.js";
-import { runSliced } from "../base/scheduler/sliced.js";
-import { type CompletenessReport, reportCompleteness } from "../core/cluster/completeness.js";
-import { CompletenessSurvey } from "../core/cluster/completeness-survey.js";
-import type { LocalView } from "../core/cluster/local-view.js";
-import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
-import type { PeerClient } from "../core/links/peer-client.js";
-import { peerService } from "../core/links/peer-service.js";
-import type { ReplicaManager } from "../core/replica/replica-ports.js";
+import { QuireError } from "../base/errors.ts";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.ts";
+import type { Clock } from "../base/ports.ts";
+import type { Lane, Scheduler } from "../base/scheduler/scheduler.ts";
+import { runSliced } from "../base/scheduler/sliced.ts";
+import { type CompletenessReport, reportCompleteness } from "../core/cluster/completeness.ts";
+import { CompletenessSurvey } from "../core/cluster/completeness-survey.ts";
+import type { LocalView } from "../core/cluster/local-view.ts";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.ts";
+import type { PeerClient } from "../core/links/peer-client.ts";
+import { peerService } from "../core/links/peer-service.ts";
+import type { ReplicaManager } from "../core/replica/replica-ports.ts";
 
 export interface CompletenessReportsOptions {
   readonly view: LocalView;

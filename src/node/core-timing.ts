@@ -1,6 +1,6 @@
-import { timing } from "../base/limits.js";
-import type { CoreOptions } from "../core/consensus/types.js";
-import type { Config } from "../server/config/settings.js";
+import { timing } from "../base/limits.ts";
+import type { CoreOptions } from "../core/consensus/types.ts";
+import type { Config } from "../server/config/settings.ts";
 
 interface CoreTiming {
   readonly tickMs: number;

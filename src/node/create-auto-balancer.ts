@@ -1,13 +1,13 @@
-import { QuireError } from "../base/errors.js";
-import { runSliced } from "../base/scheduler/sliced.js";
-import { AutoBalancer } from "../core/cluster/balance/auto-balancer.js";
-import type { DiskLimits } from "../core/cluster/balance/disk-limits.js";
-import { planBalance } from "../core/cluster/balance/plan-balance.js";
-import type { Controller } from "../core/cluster/controller/controller.js";
-import type { ClusterView } from "../core/cluster/view.js";
-import { measureCluster } from "../server/statistics/plans/measure-cluster.js";
-import type { Statistics } from "../server/statistics/statistics.js";
-import type { BrokerContext } from "./broker-context.js";
+import { QuireError } from "../base/errors.ts";
+import { runSliced } from "../base/scheduler/sliced.ts";
+import { AutoBalancer } from "../core/cluster/balance/auto-balancer.ts";
+import type { DiskLimits } from "../core/cluster/balance/disk-limits.ts";
+import { planBalance } from "../core/cluster/balance/plan-balance.ts";
+import type { Controller } from "../core/cluster/controller/controller.ts";
+import type { ClusterView } from "../core/cluster/view.ts";
+import { measureCluster } from "../server/statistics/plans/measure-cluster.ts";
+import type { Statistics } from "../server/statistics/statistics.ts";
+import type { BrokerContext } from "./broker-context.ts";
 
 export const diskLimitsOf = ({ balance, disk }: BrokerContext["config"]): DiskLimits => ({
   percentMax: balance.diskPercentMax,

@@ -1,12 +1,12 @@
-import { countdown, ownCall } from "../base/call-context.js";
-import type { ClientGuards } from "../server/listener/client-guards.js";
-import { ConnectionRegistry } from "../server/listener/connections/connection-registry.js";
-import { changeAccess } from "../server/routing/access.js";
-import type { Routing } from "../server/routing/routing.js";
-import { Authorizer } from "../server/security/authorizer.js";
-import { Logins } from "../server/security/logins/logins.js";
-import { Quotas } from "../server/security/quotas/quotas.js";
-import type { BrokerContext } from "./broker-context.js";
+import { countdown, ownCall } from "../base/call-context.ts";
+import type { ClientGuards } from "../server/listener/client-guards.ts";
+import { ConnectionRegistry } from "../server/listener/connections/connection-registry.ts";
+import { changeAccess } from "../server/routing/access.ts";
+import type { Routing } from "../server/routing/routing.ts";
+import { Authorizer } from "../server/security/authorizer.ts";
+import { Logins } from "../server/security/logins/logins.ts";
+import { Quotas } from "../server/security/quotas/quotas.ts";
+import type { BrokerContext } from "./broker-context.ts";
 
 const SET_USER_MS = 10_000;
 

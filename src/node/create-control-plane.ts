@@ -1,24 +1,24 @@
-import type { NodeId, ReplicaSetId } from "../base/ids.js";
-import { type Controller, createController } from "../core/cluster/controller/controller.js";
-import type { LocalView } from "../core/cluster/local-view.js";
-import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
-import { MoveJob } from "../core/cluster/moves/move-job.js";
-import { MoveReporter } from "../core/cluster/moves/move-report.js";
-import type { Sizes } from "../core/cluster/moves/plan-evacuation.js";
-import type { OwnLeaderships } from "../core/cluster/own-leaderships.js";
-import { ProducerUses } from "../core/cluster/producer-uses.js";
-import type { Absence } from "../core/cluster/rebuild/absence.js";
-import { shownAbsences } from "../core/cluster/rebuild/describe-absence.js";
-import { Reconciler } from "../core/cluster/reconciler.js";
-import { askForMoveReports } from "../core/links/ask-for-move-reports.js";
-import { ControllerGroups } from "../core/links/controller-groups.js";
-import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
-import { measureCluster } from "../server/statistics/plans/measure-cluster.js";
-import type { Statistics } from "../server/statistics/statistics.js";
-import type { BrokerContext } from "./broker-context.js";
-import { CompletenessReports } from "./completeness-reports.js";
-import { diskLimitsOf } from "./create-auto-balancer.js";
-import { logSettingsOf, topicDefaultsOf } from "./topic-defaults.js";
+import type { NodeId, ReplicaSetId } from "../base/ids.ts";
+import { type Controller, createController } from "../core/cluster/controller/controller.ts";
+import type { LocalView } from "../core/cluster/local-view.ts";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.ts";
+import { MoveJob } from "../core/cluster/moves/move-job.ts";
+import { MoveReporter } from "../core/cluster/moves/move-report.ts";
+import type { Sizes } from "../core/cluster/moves/plan-evacuation.ts";
+import type { OwnLeaderships } from "../core/cluster/own-leaderships.ts";
+import { ProducerUses } from "../core/cluster/producer-uses.ts";
+import type { Absence } from "../core/cluster/rebuild/absence.ts";
+import { shownAbsences } from "../core/cluster/rebuild/describe-absence.ts";
+import { Reconciler } from "../core/cluster/reconciler.ts";
+import { askForMoveReports } from "../core/links/ask-for-move-reports.ts";
+import { ControllerGroups } from "../core/links/controller-groups.ts";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.ts";
+import { measureCluster } from "../server/statistics/plans/measure-cluster.ts";
+import type { Statistics } from "../server/statistics/statistics.ts";
+import type { BrokerContext } from "./broker-context.ts";
+import { CompletenessReports } from "./completeness-reports.ts";
+import { diskLimitsOf } from "./create-auto-balancer.ts";
+import { logSettingsOf, topicDefaultsOf } from "./topic-defaults.ts";
 
 interface ControlPlaneParts {
   /** See `ReconcilerOptions.isHeld`. */

@@ -1,14 +1,14 @@
-import type { NodeId } from "../base/ids.js";
-import { LocalDataPlane } from "../core/broker/data-plane.js";
-import type { QueueCluster } from "../core/broker/queues/queues-port.js";
-import type { AskLeaders } from "../core/broker/transactions/transactions-port.js";
-import type { LocalView } from "../core/cluster/local-view.js";
-import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
-import type { ProducerUses } from "../core/cluster/producer-uses.js";
-import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
-import { installedModules, installedQueuePolicies } from "../installed/state.js";
-import type { BrokerContext } from "./broker-context.js";
-import { recordCodec } from "./record-codec.js";
+import type { NodeId } from "../base/ids.ts";
+import { LocalDataPlane } from "../core/broker/data-plane.ts";
+import type { QueueCluster } from "../core/broker/queues/queues-port.ts";
+import type { AskLeaders } from "../core/broker/transactions/transactions-port.ts";
+import type { LocalView } from "../core/cluster/local-view.ts";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.ts";
+import type { ProducerUses } from "../core/cluster/producer-uses.ts";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.ts";
+import { installedModules, installedQueuePolicies } from "../installed/state.ts";
+import type { BrokerContext } from "./broker-context.ts";
+import { recordCodec } from "./record-codec.ts";
 
 interface DataPlaneParts {
   readonly view: LocalView;

@@ -1,14 +1,14 @@
-import type { LocalDataPlane } from "../core/broker/data-plane.js";
-import type { LocalView } from "../core/cluster/local-view.js";
-import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
-import type { OwnLeaderships } from "../core/cluster/own-leaderships.js";
-import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
-import { Parker } from "../server/parking/parker.js";
-import type { ParkingParts } from "../server/parking/parking-parts.js";
-import { Unparker } from "../server/parking/unparker.js";
-import type { Routing } from "../server/routing/routing.js";
-import type { BrokerContext } from "./broker-context.js";
-import type { ControlPlane } from "./create-control-plane.js";
+import type { LocalDataPlane } from "../core/broker/data-plane.ts";
+import type { LocalView } from "../core/cluster/local-view.ts";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.ts";
+import type { OwnLeaderships } from "../core/cluster/own-leaderships.ts";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.ts";
+import { Parker } from "../server/parking/parker.ts";
+import type { ParkingParts } from "../server/parking/parking-parts.ts";
+import { Unparker } from "../server/parking/unparker.ts";
+import type { Routing } from "../server/routing/routing.ts";
+import type { BrokerContext } from "./broker-context.ts";
+import type { ControlPlane } from "./create-control-plane.ts";
 
 interface Parts {
   readonly view: LocalView;

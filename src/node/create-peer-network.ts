@@ -1,15 +1,15 @@
-import { QuireError } from "../base/errors.js";
-import { brokerRemoved } from "../base/refusals.js";
-import { decodeFoundingRecord } from "../core/cluster/formation/cluster-membership.js";
-import { LinkMonitor } from "../core/cluster/link-monitor.js";
-import type { LocalView } from "../core/cluster/local-view.js";
-import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
-import type { PeerNetworkEvents } from "../core/links/peer-link.js";
-import { PeerNetwork } from "../core/links/peer-network.js";
-import { peerTimingOf } from "../core/links/peer-timing.js";
-import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
-import type { BrokerContext } from "./broker-context.js";
-import type { RollbackGuard } from "./rollback-guard.js";
+import { QuireError } from "../base/errors.ts";
+import { brokerRemoved } from "../base/refusals.ts";
+import { decodeFoundingRecord } from "../core/cluster/formation/cluster-membership.ts";
+import { LinkMonitor } from "../core/cluster/link-monitor.ts";
+import type { LocalView } from "../core/cluster/local-view.ts";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.ts";
+import type { PeerNetworkEvents } from "../core/links/peer-link.ts";
+import { PeerNetwork } from "../core/links/peer-network.ts";
+import { peerTimingOf } from "../core/links/peer-timing.ts";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.ts";
+import type { BrokerContext } from "./broker-context.ts";
+import type { RollbackGuard } from "./rollback-guard.ts";
 
 interface PeerNetworkParts {
   readonly view: LocalView;

@@ -1,24 +1,24 @@
-import { METADATA_REPLICA_SET } from "../base/ids.js";
-import { RackBytes } from "../base/metrics/rack-bytes.js";
-import type { LocalTiers } from "../core/broker/tiers/local-tiers.js";
-import { historyWithoutStore } from "../core/broker/tiers/read/without-store.js";
-import type { LocalView } from "../core/cluster/local-view.js";
-import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
-import type { OwnLeaderships } from "../core/cluster/own-leaderships.js";
-import type { Reconciler } from "../core/cluster/reconciler.js";
-import type { PeerNetwork } from "../core/links/peer-network.js";
-import { FillPace } from "../core/replica/fill-pace.js";
-import { LocalReplicaManager } from "../core/replica/replica-manager.js";
-import type { ReplicaManagerOptions } from "../core/replica/replica-manager-options.js";
-import type { Replica } from "../core/replica/replica-ports.js";
-import { UnsyncedBytes } from "../core/replica/unsynced-bytes.js";
-import type { RunningProtocol } from "../protocols/protocol.js";
-import type { Routing } from "../server/routing/routing.js";
-import type { VerificationJob } from "../server/verification/verification-job.js";
-import type { BrokerContext } from "./broker-context.js";
-import { coreTimingOf } from "./core-timing.js";
-import type { RollbackGuard } from "./rollback-guard.js";
-import { stateMachines } from "./state-machines.js";
+import { METADATA_REPLICA_SET } from "../base/ids.ts";
+import { RackBytes } from "../base/metrics/rack-bytes.ts";
+import type { LocalTiers } from "../core/broker/tiers/local-tiers.ts";
+import { historyWithoutStore } from "../core/broker/tiers/read/without-store.ts";
+import type { LocalView } from "../core/cluster/local-view.ts";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.ts";
+import type { OwnLeaderships } from "../core/cluster/own-leaderships.ts";
+import type { Reconciler } from "../core/cluster/reconciler.ts";
+import type { PeerNetwork } from "../core/links/peer-network.ts";
+import { FillPace } from "../core/replica/fill-pace.ts";
+import { LocalReplicaManager } from "../core/replica/replica-manager.ts";
+import type { ReplicaManagerOptions } from "../core/replica/replica-manager-options.ts";
+import type { Replica } from "../core/replica/replica-ports.ts";
+import { UnsyncedBytes } from "../core/replica/unsynced-bytes.ts";
+import type { RunningProtocol } from "../protocols/protocol.ts";
+import type { Routing } from "../server/routing/routing.ts";
+import type { VerificationJob } from "../server/verification/verification-job.ts";
+import type { BrokerContext } from "./broker-context.ts";
+import { coreTimingOf } from "./core-timing.ts";
+import type { RollbackGuard } from "./rollback-guard.ts";
+import { stateMachines } from "./state-machines.ts";
 
 /** Gives the simulation access to the replica manager of a broker before any replica is opened. */
 export interface ReplicaManagerObserver {

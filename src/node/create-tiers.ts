@@ -1,15 +1,15 @@
-import { onAbort } from "../base/on-abort.js";
-import type { Metrics } from "../base/ports.js";
-import { findState } from "../core/broker/partition/partition-state.js";
-import { LocalTiers } from "../core/broker/tiers/local-tiers.js";
-import { ROLL_CALL_PREFIX } from "../core/broker/tiers/owner/roll-call.js";
-import { TierState } from "../core/broker/tiers/state/tier-state.js";
-import type { TierStore } from "../core/broker/tiers/tiers-port.js";
-import { storeMetadata } from "../core/cluster/controller/store-metadata.js";
-import type { LocalView } from "../core/cluster/local-view.js";
-import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
-import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
-import type { BrokerContext } from "./broker-context.js";
+import { onAbort } from "../base/on-abort.ts";
+import type { Metrics } from "../base/ports.ts";
+import { findState } from "../core/broker/partition/partition-state.ts";
+import { LocalTiers } from "../core/broker/tiers/local-tiers.ts";
+import { ROLL_CALL_PREFIX } from "../core/broker/tiers/owner/roll-call.ts";
+import { TierState } from "../core/broker/tiers/state/tier-state.ts";
+import type { TierStore } from "../core/broker/tiers/tiers-port.ts";
+import { storeMetadata } from "../core/cluster/controller/store-metadata.ts";
+import type { LocalView } from "../core/cluster/local-view.ts";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.ts";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.ts";
+import type { BrokerContext } from "./broker-context.ts";
 
 const PERIOD_MS_MAX = 1_000;
 

@@ -1,14 +1,14 @@
-import type { DamagedFile } from "../base/cluster/verification-status.js";
-import type { ReplicaSetId } from "../base/ids.js";
-import type { ClusterView } from "../core/cluster/view.js";
-import type { BrokerReport } from "../core/links/broker-report.js";
-import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
-import type { Routing } from "../server/routing/routing.js";
-import { EntryCopies } from "../server/verification/entry-copies.js";
-import { defineVerificationRequest, type RequestVerification } from "../server/verification/request-verification.js";
-import { VerificationJob } from "../server/verification/verification-job.js";
-import type { DamagedPart } from "../server/verification/verification-state.js";
-import type { BrokerContext } from "./broker-context.js";
+import type { DamagedFile } from "../base/cluster/verification-status.ts";
+import type { ReplicaSetId } from "../base/ids.ts";
+import type { ClusterView } from "../core/cluster/view.ts";
+import type { BrokerReport } from "../core/links/broker-report.ts";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.ts";
+import type { Routing } from "../server/routing/routing.ts";
+import { EntryCopies } from "../server/verification/entry-copies.ts";
+import { defineVerificationRequest, type RequestVerification } from "../server/verification/request-verification.ts";
+import { VerificationJob } from "../server/verification/verification-job.ts";
+import type { DamagedPart } from "../server/verification/verification-state.ts";
+import type { BrokerContext } from "./broker-context.ts";
 
 /** The log names all damaged files. */
 const REPORTED_FILES_MAX = 100;

@@ -1,5 +1,5 @@
-import { QuireError } from "../base/errors.js";
-import { reportsFullDisk } from "../core/storage/is-out-of-space.js";
+import { QuireError } from "../base/errors.ts";
+import { reportsFullDisk } from "../core/storage/is-out-of-space.ts";
 
 /** Matches the text of errors, because LevelDB does not report their codes. */
 const FAILING = /\bEIO\b|Input\/output error/;

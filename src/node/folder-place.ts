@@ -4,14 +4,14 @@
  */
 import { stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { portOf } from "../base/address.js";
-import type { FolderPlace } from "../core/broker/tiers/tiers-port.js";
-import { type FoundingRecord, founderOf } from "../core/cluster/formation/cluster-membership.js";
-import type { BrokerInfo } from "../core/cluster/view.js";
-import type { DataFolder } from "../core/storage/data-folder.js";
-import type { Files } from "../core/storage/files.js";
-import { TimeFile } from "../core/storage/time-file.js";
-import type { Config } from "../server/config/settings.js";
+import { portOf } from "../base/address.ts";
+import type { FolderPlace } from "../core/broker/tiers/tiers-port.ts";
+import { type FoundingRecord, founderOf } from "../core/cluster/formation/cluster-membership.ts";
+import type { BrokerInfo } from "../core/cluster/view.ts";
+import type { DataFolder } from "../core/storage/data-folder.ts";
+import type { Files } from "../core/storage/files.ts";
+import { TimeFile } from "../core/storage/time-file.ts";
+import type { Config } from "../server/config/settings.ts";
 
 const KEY = "place";
 

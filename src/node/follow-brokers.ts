@@ -1,14 +1,14 @@
-import { toQuireError } from "../base/errors.js";
-import { brokerRemoved } from "../base/refusals.js";
-import type { LocalView } from "../core/cluster/local-view.js";
-import { loggedBrokers } from "../core/cluster/logged-brokers.js";
-import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
-import type { BrokerInfo } from "../core/cluster/view.js";
-import type { PeerNetwork } from "../core/links/peer-network.js";
-import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
-import type { Replica } from "../core/replica/replica-ports.js";
-import type { BrokerContext } from "./broker-context.js";
-import { peersOf } from "./other-brokers.js";
+import { toQuireError } from "../base/errors.ts";
+import { brokerRemoved } from "../base/refusals.ts";
+import type { LocalView } from "../core/cluster/local-view.ts";
+import { loggedBrokers } from "../core/cluster/logged-brokers.ts";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.ts";
+import type { BrokerInfo } from "../core/cluster/view.ts";
+import type { PeerNetwork } from "../core/links/peer-network.ts";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.ts";
+import type { Replica } from "../core/replica/replica-ports.ts";
+import type { BrokerContext } from "./broker-context.ts";
+import { peersOf } from "./other-brokers.ts";
 
 interface FollowBrokersParts {
   readonly view: LocalView;

@@ -1,14 +1,14 @@
-import { isWritable } from "../base/cluster/disk-health.js";
-import type { NodeId, ReplicaSetId } from "../base/ids.js";
-import type { Clock } from "../base/ports.js";
-import { machineOf } from "../core/cluster/failure-domains.js";
-import { isFit } from "../core/cluster/is-avoided.js";
-import { leadersByUrgency } from "../core/cluster/leadership-drain.js";
-import type { ClusterView } from "../core/cluster/view.js";
-import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
-import type { Member, Replica } from "../core/replica/replica-ports.js";
-import { awaitView } from "../server/routing/await-view.js";
-import type { BrokerContext } from "./broker-context.js";
+import { isWritable } from "../base/cluster/disk-health.ts";
+import type { NodeId, ReplicaSetId } from "../base/ids.ts";
+import type { Clock } from "../base/ports.ts";
+import { machineOf } from "../core/cluster/failure-domains.ts";
+import { isFit } from "../core/cluster/is-avoided.ts";
+import { leadersByUrgency } from "../core/cluster/leadership-drain.ts";
+import type { ClusterView } from "../core/cluster/view.ts";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.ts";
+import type { Member, Replica } from "../core/replica/replica-ports.ts";
+import { awaitView } from "../server/routing/await-view.ts";
+import type { BrokerContext } from "./broker-context.ts";
 
 const CONCURRENCY = 32;
 /** The time after which no further leadership transfer begins. Elections then replace the remaining leaders. */

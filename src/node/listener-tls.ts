@@ -1,11 +1,11 @@
-import type { Clock, Logger } from "../base/ports.js";
-import { securityNames } from "../base/settings/listener-security.js";
-import { listenersOn } from "../server/config/listeners.js";
-import type { Config } from "../server/config/settings.js";
-import { CertificateFiles } from "../wire/tls/certificate-files.js";
-import { limitFailureLog } from "../wire/tls/failure-log.js";
-import type { PortTls } from "../wire/tls/tls-gate.js";
-import type { BrokerTransport } from "./broker-transport.js";
+import type { Clock, Logger } from "../base/ports.ts";
+import { securityNames } from "../base/settings/listener-security.ts";
+import { listenersOn } from "../server/config/listeners.ts";
+import type { Config } from "../server/config/settings.ts";
+import { CertificateFiles } from "../wire/tls/certificate-files.ts";
+import { limitFailureLog } from "../wire/tls/failure-log.ts";
+import type { PortTls } from "../wire/tls/tls-gate.ts";
+import type { BrokerTransport } from "./broker-transport.ts";
 
 /**
  * Adds the TLS of the listeners that have their own settings for it.

@@ -1,16 +1,16 @@
 /** Starts and stops the listeners of the protocols. */
-import type { PublicServer } from "../api/server.js";
-import { assert } from "../base/assert.js";
-import type { LocalView } from "../core/cluster/local-view.js";
-import { listenersOf, sharedListenersOf } from "../server/config/listeners.js";
-import type { ClientGuards } from "../server/listener/client-guards.js";
-import { ClientSession } from "../server/listener/client-session.js";
-import type { Listener, OpenSession } from "../server/listener/listener.js";
-import { SocketServer } from "../server/listener/socket-server.js";
-import type { Routing } from "../server/routing/routing.js";
-import type { BrokerContext } from "./broker-context.js";
-import type { RunningProtocols } from "./running-protocols.js";
-import { sendClientsAway } from "./send-clients-away.js";
+import type { PublicServer } from "../api/server.ts";
+import { assert } from "../base/assert.ts";
+import type { LocalView } from "../core/cluster/local-view.ts";
+import { listenersOf, sharedListenersOf } from "../server/config/listeners.ts";
+import type { ClientGuards } from "../server/listener/client-guards.ts";
+import { ClientSession } from "../server/listener/client-session.ts";
+import type { Listener, OpenSession } from "../server/listener/listener.ts";
+import { SocketServer } from "../server/listener/socket-server.ts";
+import type { Routing } from "../server/routing/routing.ts";
+import type { BrokerContext } from "./broker-context.ts";
+import type { RunningProtocols } from "./running-protocols.ts";
+import { sendClientsAway } from "./send-clients-away.ts";
 
 interface BrokerParts {
   readonly view: LocalView;

@@ -1,8 +1,8 @@
 /** Measures the cores and the memory that this process may use, and decides how many brokers they are good for. */
 import { readFileSync } from "node:fs";
 import { posix } from "node:path";
-import { machineFacts } from "../base/heap/node-start.js";
-import { limits, MIB } from "../base/limits.js";
+import { machineFacts } from "../base/heap/node-start.ts";
+import { limits, MIB } from "../base/limits.ts";
 
 /** A busy broker uses about one and a half cores, and the kernel needs some for its sockets and disks. */
 const CORES_PER_BROKER = 2;

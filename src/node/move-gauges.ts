@@ -1,7 +1,7 @@
-import type { Metrics } from "../base/ports.js";
-import type { MoveProgress, MovesAdmin } from "../core/cluster/move-info.js";
-import type { Absence } from "../core/cluster/rebuild/absence.js";
-import type { ClusterView } from "../core/cluster/view.js";
+import type { Metrics } from "../base/ports.ts";
+import type { MoveProgress, MovesAdmin } from "../core/cluster/move-info.ts";
+import type { Absence } from "../core/cluster/rebuild/absence.ts";
+import type { ClusterView } from "../core/cluster/view.ts";
 
 /**
  * Registers the metrics of moves and of the states of brokers. Only the controller exports the moves. They are those of

@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { nodeId as asNodeId } from "../base/ids.js";
-import { nodeFiles } from "../core/storage/disk/node-files.js";
-import { readIdentity } from "../core/storage/identity.js";
-import { machineBrokers } from "../server/config/machine-brokers.js";
-import type { Config } from "../server/config/settings.js";
+import { nodeId as asNodeId } from "../base/ids.ts";
+import { nodeFiles } from "../core/storage/disk/node-files.ts";
+import { readIdentity } from "../core/storage/identity.ts";
+import { machineBrokers } from "../server/config/machine-brokers.ts";
+import type { Config } from "../server/config/settings.ts";
 
 /** Returns the node ids of the further brokers that certainly belong to no cluster yet. */
 export async function newBrokers(config: Config): Promise<number[]> {

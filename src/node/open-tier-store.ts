@@ -1,9 +1,9 @@
-import { systemClock } from "../base/system-ports.js";
-import type { TierStore } from "../core/broker/tiers/tiers-port.js";
-import { locateBucket } from "../core/object-store/locate-bucket.js";
-import type { Store } from "../core/object-store/store.js";
-import { BROKER_USE } from "../core/object-store/store-use.js";
-import type { Config } from "../server/config/settings.js";
+import { systemClock } from "../base/system-ports.ts";
+import type { TierStore } from "../core/broker/tiers/tiers-port.ts";
+import { locateBucket } from "../core/object-store/locate-bucket.ts";
+import type { Store } from "../core/object-store/store.ts";
+import { BROKER_USE } from "../core/object-store/store-use.ts";
+import type { Config } from "../server/config/settings.ts";
 
 export interface TierStoreUser {
   /** Ends all calls. */
@@ -16,11 +16,11 @@ export interface TierStoreUser {
 export async function loadTierStore({ tiering }: Config, user: TierStoreUser): Promise<Store> {
   const bucket = locateBucket(tiering, process.env, BROKER_USE);
   if (bucket === undefined) {
-    const { SharedFolder } = await import("../core/object-store/shared-folder.js");
+    const { SharedFolder } = await import("../core/object-store/shared-folder.ts");
     return new SharedFolder(tiering.store, { ...user, landmark: "topics", clock: systemClock });
   }
-  const { S3Store } = await import("../core/object-store/s3-store.js");
-  const { credentialsOf } = await import("../core/object-store/credentials.js");
+  const { S3Store } = await import("../core/object-store/s3-store.ts");
+  const { credentialsOf } = await import("../core/object-store/credentials.ts");
   return new S3Store({
     ...bucket,
     credentials: credentialsOf(process.env, bucket.region),

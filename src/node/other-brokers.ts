@@ -1,9 +1,9 @@
-import { QuireError, toQuireError } from "../base/errors.js";
-import type { FormationPeers } from "../core/cluster/formation/formation-types.js";
-import { isLost } from "../core/cluster/lost-broker.js";
-import type { BrokerInfo, ClusterView } from "../core/cluster/view.js";
-import type { Peer } from "../core/links/peer-network.js";
-import type { Config } from "../server/config/settings.js";
+import { QuireError, toQuireError } from "../base/errors.ts";
+import type { FormationPeers } from "../core/cluster/formation/formation-types.ts";
+import { isLost } from "../core/cluster/lost-broker.ts";
+import type { BrokerInfo, ClusterView } from "../core/cluster/view.ts";
+import type { Peer } from "../core/links/peer-network.ts";
+import type { Config } from "../server/config/settings.ts";
 
 /**
  * Returns the brokers of the cluster, with their addresses from the cluster metadata and from the configuration. The

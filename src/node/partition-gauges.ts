@@ -1,10 +1,10 @@
-import type { ReplicaSetId } from "../base/ids.js";
-import type { Metrics } from "../base/ports.js";
-import { scan } from "../base/scheduler/sliced.js";
-import { isInternalTopic } from "../base/topics/coordinator-topic.js";
-import { standsIn } from "../core/cluster/shown-leader.js";
-import type { ClusterView } from "../core/cluster/view.js";
-import type { ReplicaManager } from "../core/replica/replica-ports.js";
+import type { ReplicaSetId } from "../base/ids.ts";
+import type { Metrics } from "../base/ports.ts";
+import { scan } from "../base/scheduler/sliced.ts";
+import { isInternalTopic } from "../base/topics/coordinator-topic.ts";
+import { standsIn } from "../core/cluster/shown-leader.ts";
+import type { ClusterView } from "../core/cluster/view.ts";
+import type { ReplicaManager } from "../core/replica/replica-ports.ts";
 
 type Labels = { readonly topic: string; readonly partition: string };
 

@@ -1,6 +1,6 @@
 /** The mark in a broker's database while `quire doctor recover` changes its data folder. */
-import { QuireError } from "../base/errors.js";
-import type { ReplicaStore } from "../core/storage/replica-store.js";
+import { QuireError } from "../base/errors.ts";
+import type { ReplicaStore } from "../core/storage/replica-store.ts";
 
 const KEY = "recovery";
 

@@ -1,9 +1,9 @@
-import { reportLargestFirst } from "../base/metrics/report-largest-first.js";
-import type { Metrics } from "../base/ports.js";
-import { JOB_STATES } from "../base/queues/job-states.js";
-import { filterSliced, scan } from "../base/scheduler/sliced.js";
-import type { Finish } from "../core/broker/queues/state/group-state.js";
-import type { MeasuredQueue } from "../server/statistics/queue-meter.js";
+import { reportLargestFirst } from "../base/metrics/report-largest-first.ts";
+import type { Metrics } from "../base/ports.ts";
+import { JOB_STATES } from "../base/queues/job-states.ts";
+import { filterSliced, scan } from "../base/scheduler/sliced.ts";
+import type { Finish } from "../core/broker/queues/state/group-state.ts";
+import type { MeasuredQueue } from "../server/statistics/queue-meter.ts";
 
 const OUTCOMES: Readonly<Record<Finish, string>> = {
   done: "done",

@@ -1,8 +1,8 @@
-import { features, supports } from "../base/feature-level.js";
-import type { Logger } from "../base/ports.js";
-import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
-import type { DataFolder } from "../core/storage/data-folder.js";
-import { OLDEST_DATA_FORMAT, SMALL_LOGS_FORMAT } from "../core/storage/identity.js";
+import { features, supports } from "../base/feature-level.ts";
+import type { Logger } from "../base/ports.ts";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.ts";
+import type { DataFolder } from "../core/storage/data-folder.ts";
+import { OLDEST_DATA_FORMAT, SMALL_LOGS_FORMAT } from "../core/storage/identity.ts";
 
 /**
  * Raises the data folder to format 2 when the cluster reaches feature level 2, and to format 3 at level 10. Earlier

@@ -1,16 +1,16 @@
-import { murmur2 } from "../base/algorithms/murmur2.js";
-import { QuireError } from "../base/errors.js";
-import { limits, MIB } from "../base/limits.js";
-import { Compression } from "../base/records/record-batch.js";
-import { bytesBesideValue, keyHash, type RecordCodec, type RecordLayout } from "../core/broker/formats/record-codec.js";
-import { DeltaClearing } from "../wire/codecs/delta-clearing.js";
-import { RecordsCursor, RecordsEncoder } from "../wire/codecs/records-codec.js";
-import { codecName, hasNativeZstd, loadCodec } from "../wire/compression/codecs.js";
-import { smallCodec } from "../wire/compression/small-codecs.js";
-import { uncompressBatch } from "../wire/compression/uncompress-batch.js";
-import { writeBatchHeader } from "../wire/kafka-batches/batch-header.js";
-import { kafkaToRecords, plainKafkaToRecords } from "../wire/kafka-batches/kafka-to-records.js";
-import { withAppendTime } from "../wire/kafka-batches/with-append-time.js";
+import { murmur2 } from "../base/algorithms/murmur2.ts";
+import { QuireError } from "../base/errors.ts";
+import { limits, MIB } from "../base/limits.ts";
+import { Compression } from "../base/records/record-batch.ts";
+import { bytesBesideValue, keyHash, type RecordCodec, type RecordLayout } from "../core/broker/formats/record-codec.ts";
+import { DeltaClearing } from "../wire/codecs/delta-clearing.ts";
+import { RecordsCursor, RecordsEncoder } from "../wire/codecs/records-codec.ts";
+import { codecName, hasNativeZstd, loadCodec } from "../wire/compression/codecs.ts";
+import { smallCodec } from "../wire/compression/small-codecs.ts";
+import { uncompressBatch } from "../wire/compression/uncompress-batch.ts";
+import { writeBatchHeader } from "../wire/kafka-batches/batch-header.ts";
+import { kafkaToRecords, plainKafkaToRecords } from "../wire/kafka-batches/kafka-to-records.ts";
+import { withAppendTime } from "../wire/kafka-batches/with-append-time.ts";
 
 const SLICE_BYTES = MIB;
 

@@ -1,7 +1,7 @@
-import type { MetricName } from "../base/metrics/metrics.js";
-import type { Clock, Histogram, Metrics } from "../base/ports.js";
-import { FollowerDelays } from "../server/statistics/follower-delays.js";
-import { RecentDurations } from "../server/statistics/recent-durations.js";
+import type { MetricName } from "../base/metrics/metrics.ts";
+import type { Clock, Histogram, Metrics } from "../base/ports.ts";
+import { FollowerDelays } from "../server/statistics/follower-delays.ts";
+import { RecentDurations } from "../server/statistics/recent-durations.ts";
 
 /** Durations in seconds that metrics and statistics share. */
 export interface SharedDurations {

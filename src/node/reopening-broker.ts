@@ -1,13 +1,13 @@
-import { InvariantError } from "../base/assert.js";
-import { describeDisk, diskHealths } from "../base/cluster/disk-health.js";
-import { QuireError } from "../base/errors.js";
-import type { Clock, Logger, Metrics, ReadSeries } from "../base/ports.js";
-import { pause } from "../base/waiting.js";
-import type { DiskMonitor } from "../core/storage/health/disk-monitor.js";
-import type { Config } from "../server/config/settings.js";
-import type { Audit } from "../server/security/audit.js";
-import type { Addresses } from "./addresses.js";
-import type { RunningBroker } from "./running-broker.js";
+import { InvariantError } from "../base/assert.ts";
+import { describeDisk, diskHealths } from "../base/cluster/disk-health.ts";
+import { QuireError } from "../base/errors.ts";
+import type { Clock, Logger, Metrics, ReadSeries } from "../base/ports.ts";
+import { pause } from "../base/waiting.ts";
+import type { DiskMonitor } from "../core/storage/health/disk-monitor.ts";
+import type { Config } from "../server/config/settings.ts";
+import type { Audit } from "../server/security/audit.ts";
+import type { Addresses } from "./addresses.ts";
+import type { RunningBroker } from "./running-broker.ts";
 
 /** All parts of a broker, from one opening of its data folder until they stop. */
 export interface BrokerRun extends Omit<RunningBroker, "notLive"> {

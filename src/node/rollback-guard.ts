@@ -1,23 +1,23 @@
-import { QuireError } from "../base/errors.js";
-import { indexPlus, METADATA_REPLICA_SET } from "../base/ids.js";
-import { MIB } from "../base/limits.js";
-import type { Logger } from "../base/ports.js";
-import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
-import type { MetadataState } from "../core/cluster/metadata/metadata-state.js";
-import type { Reconciler } from "../core/cluster/reconciler.js";
-import type { ClusterView } from "../core/cluster/view.js";
-import type { PeerNetwork } from "../core/links/peer-network.js";
-import { peerTimingOf } from "../core/links/peer-timing.js";
-import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
-import type { Replica } from "../core/replica/replica-ports.js";
-import { GiveWay } from "../core/rollback/give-way.js";
-import type { Verdict } from "../core/rollback/greeting.js";
-import { LostRecords } from "../core/rollback/lost-records.js";
-import { MessageGate } from "../core/rollback/message-gate.js";
-import { OwnRollback } from "../core/rollback/own-rollback.js";
-import { type Greeter, Witnesses } from "../core/rollback/witnesses.js";
-import type { BrokerContext } from "./broker-context.js";
-import { createMetadata } from "./state-machines.js";
+import { QuireError } from "../base/errors.ts";
+import { indexPlus, METADATA_REPLICA_SET } from "../base/ids.ts";
+import { MIB } from "../base/limits.ts";
+import type { Logger } from "../base/ports.ts";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.ts";
+import type { MetadataState } from "../core/cluster/metadata/metadata-state.ts";
+import type { Reconciler } from "../core/cluster/reconciler.ts";
+import type { ClusterView } from "../core/cluster/view.ts";
+import type { PeerNetwork } from "../core/links/peer-network.ts";
+import { peerTimingOf } from "../core/links/peer-timing.ts";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.ts";
+import type { Replica } from "../core/replica/replica-ports.ts";
+import { GiveWay } from "../core/rollback/give-way.ts";
+import type { Verdict } from "../core/rollback/greeting.ts";
+import { LostRecords } from "../core/rollback/lost-records.ts";
+import { MessageGate } from "../core/rollback/message-gate.ts";
+import { OwnRollback } from "../core/rollback/own-rollback.ts";
+import { type Greeter, Witnesses } from "../core/rollback/witnesses.ts";
+import type { BrokerContext } from "./broker-context.ts";
+import { createMetadata } from "./state-machines.ts";
 
 /** Functions, because these parts depend on the guard and are created after it. */
 interface GuardedParts {

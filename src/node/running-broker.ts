@@ -1,5 +1,5 @@
-import type { Config } from "../server/config/settings.js";
-import type { Audit } from "../server/security/audit.js";
+import type { Config } from "../server/config/settings.ts";
+import type { Audit } from "../server/security/audit.ts";
 
 export interface RunningBroker {
   /** The settings, with the defaults that are in effect now. */

@@ -1,9 +1,9 @@
-import { assert } from "../base/assert.js";
-import type { Host, Protocol, RunningProtocol } from "../protocols/protocol.js";
-import type { BrokerContext } from "./broker-context.js";
-import { recordCodec } from "./record-codec.js";
-import { release } from "./release.js";
-import { topicDefaultsOf } from "./topic-defaults.js";
+import { assert } from "../base/assert.ts";
+import type { Host, Protocol, RunningProtocol } from "../protocols/protocol.ts";
+import type { BrokerContext } from "./broker-context.ts";
+import { recordCodec } from "./record-codec.ts";
+import { release } from "./release.ts";
+import { topicDefaultsOf } from "./topic-defaults.ts";
 
 /** The protocols of one broker. The constructor starts them. */
 export class RunningProtocols {

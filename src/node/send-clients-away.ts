@@ -1,10 +1,10 @@
-import { describeDisk, isWritable } from "../base/cluster/disk-health.js";
-import { QuireError } from "../base/errors.js";
-import type { Clock, Logger, Timer } from "../base/ports.js";
-import { isAvoided } from "../core/cluster/is-avoided.js";
-import type { LocalView } from "../core/cluster/local-view.js";
-import type { DiskMonitor } from "../core/storage/health/disk-monitor.js";
-import type { SocketServer } from "../server/listener/socket-server.js";
+import { describeDisk, isWritable } from "../base/cluster/disk-health.ts";
+import { QuireError } from "../base/errors.ts";
+import type { Clock, Logger, Timer } from "../base/ports.ts";
+import { isAvoided } from "../core/cluster/is-avoided.ts";
+import type { LocalView } from "../core/cluster/local-view.ts";
+import type { DiskMonitor } from "../core/storage/health/disk-monitor.ts";
+import type { SocketServer } from "../server/listener/socket-server.ts";
 
 /** A disk that hangs for a shorter time costs no client its connection. */
 const HUNG_MS_MAX = 10_000;

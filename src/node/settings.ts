@@ -1,9 +1,9 @@
 /** The settings of a broker with all installed protocols. */
-import { assert } from "../base/assert.js";
-import { type ListenerRow, type NamedListener, namedListeners } from "../base/settings/protocol-settings.js";
-import { protocolSettings } from "../installed/settings.js";
-import { checkVariables, resolveSettings, type Sources, settingValue } from "../server/config/resolve.js";
-import { type Config, type Resolved, settingTable } from "../server/config/settings.js";
+import { assert } from "../base/assert.ts";
+import { type ListenerRow, type NamedListener, namedListeners } from "../base/settings/protocol-settings.ts";
+import { protocolSettings } from "../installed/settings.ts";
+import { checkVariables, resolveSettings, type Sources, settingValue } from "../server/config/resolve.ts";
+import { type Config, type Resolved, settingTable } from "../server/config/settings.ts";
 
 const table = settingTable(protocolSettings);
 

@@ -1,11 +1,11 @@
-import type { ReplicaSetId } from "../base/ids.js";
-import type { Scheduler } from "../base/scheduler/scheduler.js";
-import { PartitionState } from "../core/broker/partition/partition-state.js";
-import type { FoundingRecord } from "../core/cluster/formation/cluster-membership.js";
-import { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
-import type { ReplicaManagerOptions } from "../core/replica/replica-manager-options.js";
-import { type ReplicaSetKind, replicaSetKind } from "../core/replica/replica-set-kind.js";
-import { installedModules, installedSections } from "../installed/state.js";
+import type { ReplicaSetId } from "../base/ids.ts";
+import type { Scheduler } from "../base/scheduler/scheduler.ts";
+import { PartitionState } from "../core/broker/partition/partition-state.ts";
+import type { FoundingRecord } from "../core/cluster/formation/cluster-membership.ts";
+import { MetadataMachine } from "../core/cluster/metadata/metadata-machine.ts";
+import type { ReplicaManagerOptions } from "../core/replica/replica-manager-options.ts";
+import { type ReplicaSetKind, replicaSetKind } from "../core/replica/replica-set-kind.ts";
+import { installedModules, installedSections } from "../installed/state.ts";
 
 type MachineFor = ReplicaManagerOptions["machineFor"];
 

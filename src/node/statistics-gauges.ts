@@ -1,14 +1,14 @@
-import { reportLargestFirst } from "../base/metrics/report-largest-first.js";
-import type { Clock, Metrics } from "../base/ports.js";
-import { type Sliced, scan } from "../base/scheduler/sliced.js";
-import type { TierSizes } from "../base/topics/tier-sums.js";
-import { PartitionTraffic, type TrafficCounters } from "../core/broker/partition/partition-traffic.js";
-import type { ClusterView } from "../core/cluster/view.js";
-import type { BrokerReport } from "../core/links/broker-report.js";
-import { addLagGauges } from "../server/statistics/lag-gauges.js";
-import { severities } from "../server/statistics/problems/problem.js";
-import type { BrokerStatistics } from "./create-statistics.js";
-import { addQueueMetrics } from "./queue-metrics.js";
+import { reportLargestFirst } from "../base/metrics/report-largest-first.ts";
+import type { Clock, Metrics } from "../base/ports.ts";
+import { type Sliced, scan } from "../base/scheduler/sliced.ts";
+import type { TierSizes } from "../base/topics/tier-sums.ts";
+import { PartitionTraffic, type TrafficCounters } from "../core/broker/partition/partition-traffic.ts";
+import type { ClusterView } from "../core/cluster/view.ts";
+import type { BrokerReport } from "../core/links/broker-report.ts";
+import { addLagGauges } from "../server/statistics/lag-gauges.ts";
+import { severities } from "../server/statistics/problems/problem.ts";
+import type { BrokerStatistics } from "./create-statistics.ts";
+import { addQueueMetrics } from "./queue-metrics.ts";
 
 interface StatisticsGaugesParts {
   readonly view: ClusterView;

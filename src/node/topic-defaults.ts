@@ -1,6 +1,6 @@
-import type { TopicSettings } from "../core/cluster/view.js";
-import type { LogSettings } from "../core/storage/log.js";
-import type { Config } from "../server/config/settings.js";
+import type { TopicSettings } from "../core/cluster/view.ts";
+import type { LogSettings } from "../core/storage/log.ts";
+import type { Config } from "../server/config/settings.ts";
 
 export const topicDefaultsOf = ({ topics, produce }: Config): TopicSettings => ({
   retentionMs: topics.retentionMs,

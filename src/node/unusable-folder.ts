@@ -1,4 +1,4 @@
-import { QuireError } from "../base/errors.js";
+import { QuireError } from "../base/errors.ts";
 
 /**
  * Matches the errors with which an operating system refuses a path. Matches their text, because LevelDB does not report

@@ -1,22 +1,22 @@
 /** The interface between a broker and its protocols. README.md says how to add one. */
 
-import type { KafkaGroupAdmin } from "../api/kafka-group-admin.js";
-import type { MethodRow } from "../api/method-row.js";
-import type { Permission } from "../base/access/access.js";
-import type { Logger, Metrics } from "../base/ports.js";
-import type { RecordCodec } from "../core/broker/formats/record-codec.js";
-import type { LeaderServices } from "../core/broker/leader-services.js";
-import type { ServedQueueCluster } from "../core/broker/queues/queues-port.js";
-import type { TopicSettings } from "../core/cluster/view.js";
-import type { ReplicaManager } from "../core/replica/replica-ports.js";
-import type { Config } from "../server/config/settings.js";
-import type { GrpcPortParts, Listener, ListenerParts, ManagementParts } from "../server/listener/listener.js";
-import type { JoinExchange } from "../server/routing/crossing.js";
-import type { Routing } from "../server/routing/routing.js";
-import type { BrokerReporter } from "../server/statistics/broker-reporter.js";
-import type { ProtocolNames } from "../server/statistics/display-names.js";
-import type { FindProblems } from "../server/statistics/problems/findings.js";
-import type { Statistics } from "../server/statistics/statistics.js";
+import type { KafkaGroupAdmin } from "../api/kafka-group-admin.ts";
+import type { MethodRow } from "../api/method-row.ts";
+import type { Permission } from "../base/access/access.ts";
+import type { Logger, Metrics } from "../base/ports.ts";
+import type { RecordCodec } from "../core/broker/formats/record-codec.ts";
+import type { LeaderServices } from "../core/broker/leader-services.ts";
+import type { ServedQueueCluster } from "../core/broker/queues/queues-port.ts";
+import type { TopicSettings } from "../core/cluster/view.ts";
+import type { ReplicaManager } from "../core/replica/replica-ports.ts";
+import type { Config } from "../server/config/settings.ts";
+import type { GrpcPortParts, Listener, ListenerParts, ManagementParts } from "../server/listener/listener.ts";
+import type { JoinExchange } from "../server/routing/crossing.ts";
+import type { Routing } from "../server/routing/routing.ts";
+import type { BrokerReporter } from "../server/statistics/broker-reporter.ts";
+import type { ProtocolNames } from "../server/statistics/display-names.ts";
+import type { FindProblems } from "../server/statistics/problems/findings.ts";
+import type { Statistics } from "../server/statistics/statistics.ts";
 
 export interface Protocol {
   /** The name of its folder, its settings and its listener. */

@@ -1,5 +1,5 @@
-import { refuse } from "../client/options/option-checks.js";
-import type { TestTimeline } from "./test-timeline.js";
+import { refuse } from "../client/options/option-checks.ts";
+import type { TestTimeline } from "./test-timeline.ts";
 
 /** The dates at which one call stops. Each takes about a millisecond. */
 const STOPS_MAX = 10_000;

@@ -1,7 +1,7 @@
-import { refuse } from "../client/options/option-checks.js";
-import { allListeners, listeners, resolve } from "../node/settings.js";
-import { isListenerAddress } from "../server/config/listeners.js";
-import { type Config, flagOf, type SettingName } from "../server/config/settings.js";
+import { refuse } from "../client/options/option-checks.ts";
+import { allListeners, listeners, resolve } from "../node/settings.ts";
+import { isListenerAddress } from "../server/config/listeners.ts";
+import { type Config, flagOf, type SettingName } from "../server/config/settings.ts";
 
 const CLIENT_PORT = 9701;
 const PEER_PORT = 9801;

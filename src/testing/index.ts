@@ -1,4 +1,4 @@
 /** The public interface of `quiremq/testing`. */
 
-export { startTestCluster } from "./start-test-cluster.js";
-export type { TestClock, TestCluster, TestClusterOptions } from "./test-cluster.js";
+export { startTestCluster } from "./start-test-cluster.ts";
+export type { TestClock, TestCluster, TestClusterOptions } from "./test-cluster.ts";

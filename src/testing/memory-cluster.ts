@@ -1,19 +1,19 @@
-import { QuireError } from "../base/errors.js";
-import { shown } from "../base/shown.js";
-import { connectWith } from "../client/connect.js";
-import type { ConnectOptions } from "../client/options/connect-options.js";
-import { refuse } from "../client/options/option-checks.js";
-import type { Quire } from "../client/quire.js";
-import type { Config } from "../server/config/settings.js";
-import { healthService } from "../wire/standard-services.js";
-import { advanceCalendar } from "./advance-calendar.js";
-import { hostOf } from "./broker-configs.js";
-import type { ServerCall } from "./network/server-call.js";
-import { SimNetwork } from "./network/sim-network.js";
-import { TestBroker } from "./test-broker.js";
-import type { TestClock, TestCluster } from "./test-cluster.js";
-import { TestMachine } from "./test-machine.js";
-import { TestTimeline } from "./test-timeline.js";
+import { QuireError } from "../base/errors.ts";
+import { shown } from "../base/shown.ts";
+import { connectWith } from "../client/connect.ts";
+import type { ConnectOptions } from "../client/options/connect-options.ts";
+import { refuse } from "../client/options/option-checks.ts";
+import type { Quire } from "../client/quire.ts";
+import type { Config } from "../server/config/settings.ts";
+import { healthService } from "../wire/standard-services.ts";
+import { advanceCalendar } from "./advance-calendar.ts";
+import { hostOf } from "./broker-configs.ts";
+import type { ServerCall } from "./network/server-call.ts";
+import { SimNetwork } from "./network/sim-network.ts";
+import { TestBroker } from "./test-broker.ts";
+import type { TestClock, TestCluster } from "./test-cluster.ts";
+import { TestMachine } from "./test-machine.ts";
+import { TestTimeline } from "./test-timeline.ts";
 
 /**
  * The hurry after a write or call. It covers the waits that follow from one, such as the delay of a commit or of a

@@ -1,9 +1,9 @@
 import { types } from "node:util";
-import { systemClock, systemRandom } from "../base/system-ports.js";
-import { checkNames, checkNumber, refuse } from "../client/options/option-checks.js";
-import { brokerConfigs } from "./broker-configs.js";
-import { MemoryCluster } from "./memory-cluster.js";
-import type { TestCluster, TestClusterOptions } from "./test-cluster.js";
+import { systemClock, systemRandom } from "../base/system-ports.ts";
+import { checkNames, checkNumber, refuse } from "../client/options/option-checks.ts";
+import { brokerConfigs } from "./broker-configs.ts";
+import { MemoryCluster } from "./memory-cluster.ts";
+import type { TestCluster, TestClusterOptions } from "./test-cluster.ts";
 
 const BROKERS = { value: 3, min: 1, max: 9 };
 const SEED = { value: 0, min: 0, max: Number.MAX_SAFE_INTEGER };

@@ -1,11 +1,11 @@
-import { QuireError } from "../base/errors.js";
-import { type RunningBroker, startBroker } from "../node/broker.js";
-import type { Config } from "../server/config/settings.js";
-import { MemoryDisk } from "./disk/memory-disk.js";
-import type { SimProcess } from "./kernel/sim-process.js";
-import type { SimNetwork } from "./network/sim-network.js";
-import { TestMachine } from "./test-machine.js";
-import type { TestTimeline } from "./test-timeline.js";
+import { QuireError } from "../base/errors.ts";
+import { type RunningBroker, startBroker } from "../node/broker.ts";
+import type { Config } from "../server/config/settings.ts";
+import { MemoryDisk } from "./disk/memory-disk.ts";
+import type { SimProcess } from "./kernel/sim-process.ts";
+import type { SimNetwork } from "./network/sim-network.ts";
+import { TestMachine } from "./test-machine.ts";
+import type { TestTimeline } from "./test-timeline.ts";
 
 export interface TestBrokerOptions {
   readonly timeline: TestTimeline;

@@ -1,5 +1,5 @@
-import type { ConnectOptions } from "../client/options/connect-options.js";
-import type { Quire } from "../client/quire.js";
+import type { ConnectOptions } from "../client/options/connect-options.ts";
+import type { Quire } from "../client/quire.ts";
 
 export interface TestClusterOptions {
   /** The number of brokers, from 1 to 9. Their ids are 1, 2 and so on. Default: 3. */

@@ -1,7 +1,7 @@
-import type { Calendar, Clock, Timer } from "../base/ports.js";
-import { Machine } from "./kernel/machine.js";
-import type { SimProcess } from "./kernel/sim-process.js";
-import type { TestTimeline } from "./test-timeline.js";
+import type { Calendar, Clock, Timer } from "../base/ports.ts";
+import { Machine } from "./kernel/machine.ts";
+import type { SimProcess } from "./kernel/sim-process.ts";
+import type { TestTimeline } from "./test-timeline.ts";
 
 /** The machine of a broker or client in a test cluster. Its wall clock shows the date of the cluster's calendar. */
 export class TestMachine extends Machine {

@@ -1,9 +1,9 @@
 import { AsyncResource } from "node:async_hooks";
-import type { Timer } from "../base/ports.js";
-import { type Actor, EventQueue, type SimEvent } from "./kernel/event-queue.js";
-import type { SimProcess } from "./kernel/sim-process.js";
-import { Timeline } from "./kernel/timeline.js";
-import { realTimers } from "./real-timers.js";
+import type { Timer } from "../base/ports.ts";
+import { type Actor, EventQueue, type SimEvent } from "./kernel/event-queue.ts";
+import type { SimProcess } from "./kernel/sim-process.ts";
+import { Timeline } from "./kernel/timeline.ts";
+import { realTimers } from "./real-timers.ts";
 
 /** Events per turn of the real event loop. Between turns, Node handles the test's own timers and IO. */
 const TURN_EVENTS = 64;

@@ -1,9 +1,9 @@
 /** The port for streams of the public API between brokers. Both brokers need `features.relay`. */
 import type { Metadata } from "@grpc/grpc-js";
-import type { Caller } from "../base/call-context.js";
-import type { QuireError } from "../base/errors.js";
-import type { Init } from "./messages/messages.js";
-import type { BidiMethod, ServerStreamMethod } from "./method.js";
+import type { Caller } from "../base/call-context.ts";
+import type { QuireError } from "../base/errors.ts";
+import type { Init } from "./messages/messages.ts";
+import type { BidiMethod, ServerStreamMethod } from "./method.ts";
 
 export interface BrokerStreams<Broker> {
   /**

@@ -1,10 +1,10 @@
 /** Calls gRPC methods with typed messages. A channel is not bound to one service. */
 import * as grpc from "@grpc/grpc-js";
-import { onAbort } from "../base/on-abort.js";
-import type { Init } from "./messages/messages.js";
-import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "./method.js";
-import { fromGrpcError } from "./status.js";
-import type { RpcClient } from "./transport.js";
+import { onAbort } from "../base/on-abort.ts";
+import type { Init } from "./messages/messages.ts";
+import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "./method.ts";
+import { fromGrpcError } from "./status.ts";
+import type { RpcClient } from "./transport.ts";
 
 export interface CallOptions {
   /**

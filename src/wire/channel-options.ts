@@ -1,6 +1,6 @@
 /** The options of all gRPC channels and servers. */
 import type { ChannelOptions } from "@grpc/grpc-js";
-import { limits, MIB } from "../base/limits.js";
+import { limits, MIB } from "../base/limits.ts";
 
 export const clientChannelOptions = {
   "grpc-node.flow_control_window": limits.flowControlWindowBytes,

@@ -1,5 +1,5 @@
 /** Puts the failures that gRPC itself reports into words for users. Its own texts describe its internals. */
-import type { QuireError, Reason } from "../base/errors.js";
+import type { QuireError, Reason } from "../base/errors.ts";
 
 const NO_CONNECTION = "no connection to the broker could be made";
 

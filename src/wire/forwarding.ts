@@ -1,7 +1,7 @@
 /** The headers of a request that one broker forwards to another. */
 import { Metadata } from "@grpc/grpc-js";
-import type { CredentialKind } from "../base/access/access.js";
-import type { Caller } from "../base/call-context.js";
+import type { CredentialKind } from "../base/access/access.ts";
+import type { Caller } from "../base/call-context.ts";
 
 /**
  * The header that marks a forwarded request. The broker that receives the request answers or refuses it, and does not

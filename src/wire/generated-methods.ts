@@ -4,9 +4,9 @@
  */
 
 import protobuf from "protobufjs/light.js";
-import { assert } from "../base/assert.js";
+import { assert } from "../base/assert.ts";
 import { type MethodDescriptor, services, types } from "./descriptors.js";
-import { checkMessage, type ListLimits, REQUEST_LISTS, UNLIMITED_LISTS } from "./protobuf/check-message.js";
+import { checkMessage, type ListLimits, REQUEST_LISTS, UNLIMITED_LISTS } from "./protobuf/check-message.ts";
 
 /** The messages are plain objects. */
 export interface MethodCodecs {

@@ -1,10 +1,10 @@
 /** Creates typed definitions of gRPC methods. */
 import type * as grpc from "@grpc/grpc-js";
-import { assert } from "../base/assert.js";
-import { QuireError } from "../base/errors.js";
-import { type GeneratedMethod, generatedMethods } from "./generated-methods.js";
-import type { Init } from "./messages/messages.js";
-import { MalformedError } from "./protobuf/proto-reader.js";
+import { assert } from "../base/assert.ts";
+import { QuireError } from "../base/errors.ts";
+import { type GeneratedMethod, generatedMethods } from "./generated-methods.ts";
+import type { Init } from "./messages/messages.ts";
+import { MalformedError } from "./protobuf/proto-reader.ts";
 
 interface Method<Request, Response> {
   readonly path: string;

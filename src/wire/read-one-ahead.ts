@@ -1,5 +1,5 @@
 import type { Readable } from "node:stream";
-import { assert } from "../base/assert.js";
+import { assert } from "../base/assert.ts";
 
 /**
  * Makes a paused call buffer only one message. By default, Node buffers 16 objects of a stream, and a message can have

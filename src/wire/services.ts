@@ -3,19 +3,19 @@
  * than the generated ones.
  */
 
-import { decodeAppendRequest, decodeTransactRequest } from "./codecs/append-codec.js";
-import { encodeConsumeResponse } from "./codecs/consume-codec.js";
-import { fetchRequestCodec, fetchResponseCodec } from "./codecs/fetch-codec.js";
-import { encodeFollowResponse } from "./codecs/follow-codec.js";
-import { produceRequestCodec, produceResponseCodec } from "./codecs/produce-codec.js";
-import { decodeSendRequest, encodeSendResponse } from "./codecs/send-codec.js";
-import { subscribeRequestCodec, subscribeResponseCodec } from "./codecs/subscribe-codec.js";
-import { workRequestCodec, workResponseCodec } from "./codecs/work-codec.js";
-import type { WorkResponse } from "./generated/messages.js";
-import type * as types from "./generated/services.js";
-import type { Empty } from "./messages/messages.js";
-import type { WorkRequest } from "./messages/work-messages.js";
-import { type BidiMethod, service, type UnaryMethod } from "./method.js";
+import { decodeAppendRequest, decodeTransactRequest } from "./codecs/append-codec.ts";
+import { encodeConsumeResponse } from "./codecs/consume-codec.ts";
+import { fetchRequestCodec, fetchResponseCodec } from "./codecs/fetch-codec.ts";
+import { encodeFollowResponse } from "./codecs/follow-codec.ts";
+import { produceRequestCodec, produceResponseCodec } from "./codecs/produce-codec.ts";
+import { decodeSendRequest, encodeSendResponse } from "./codecs/send-codec.ts";
+import { subscribeRequestCodec, subscribeResponseCodec } from "./codecs/subscribe-codec.ts";
+import { workRequestCodec, workResponseCodec } from "./codecs/work-codec.ts";
+import type { WorkResponse } from "./generated/messages.ts";
+import type * as types from "./generated/services.ts";
+import type { Empty } from "./messages/messages.ts";
+import type { WorkRequest } from "./messages/work-messages.ts";
+import { type BidiMethod, service, type UnaryMethod } from "./method.ts";
 
 export const produceService = service<types.ProduceService>("quire.v1.ProduceService", {
   Produce: { request: produceRequestCodec, response: produceResponseCodec },

@@ -1,5 +1,5 @@
 /** The definitions of gRPC's own services for health checks and reflection. */
-import { type BidiMethod, type ServerStreamMethod, service, type UnaryMethod } from "./method.js";
+import { type BidiMethod, type ServerStreamMethod, service, type UnaryMethod } from "./method.ts";
 
 export const ServingStatus = { serving: 1, notServing: 2, serviceUnknown: 3 } as const;
 

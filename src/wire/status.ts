@@ -4,14 +4,14 @@
  * invalid fields (googleapis `google/rpc/error_details.proto`).
  */
 import * as grpc from "@grpc/grpc-js";
-import { GrpcStatus, isReason, QuireError, type Reason, toQuireError } from "../base/errors.js";
-import { limits } from "../base/limits.js";
-import { readStatus, writeStatusFields } from "./codecs/batch-codec.js";
-import { describeFailure } from "./describe-failure.js";
-import type { AnyMessage, Init, StatusMessage } from "./messages/messages.js";
-import { ProtoReader } from "./protobuf/proto-reader.js";
-import { encode, type Sink } from "./protobuf/proto-writer.js";
-import { bytesField, varintField } from "./protobuf/tags.js";
+import { GrpcStatus, isReason, QuireError, type Reason, toQuireError } from "../base/errors.ts";
+import { limits } from "../base/limits.ts";
+import { readStatus, writeStatusFields } from "./codecs/batch-codec.ts";
+import { describeFailure } from "./describe-failure.ts";
+import type { AnyMessage, Init, StatusMessage } from "./messages/messages.ts";
+import { ProtoReader } from "./protobuf/proto-reader.ts";
+import { encode, type Sink } from "./protobuf/proto-writer.ts";
+import { bytesField, varintField } from "./protobuf/tags.ts";
 
 const TYPE_URL = "type.googleapis.com/google.rpc.";
 const DOMAIN = "quire";

@@ -6,13 +6,13 @@
 
 import type { Socket } from "node:net";
 import type { ChannelOptions, Client, Server, ServerUnaryCall } from "@grpc/grpc-js";
-import type { QuireError } from "../base/errors.js";
-import type { Clock } from "../base/ports.js";
-import type { ClientTls } from "./channel/client-tls.js";
-import type { ProxyGate } from "./proxy/proxy-gate.js";
-import type { StrangerLimits } from "./server/stranger-limits.js";
-import type { PortTls } from "./tls/tls-gate.js";
-import type { ProtocolGate } from "./wrong-port/protocol-gate.js";
+import type { QuireError } from "../base/errors.ts";
+import type { Clock } from "../base/ports.ts";
+import type { ClientTls } from "./channel/client-tls.ts";
+import type { ProxyGate } from "./proxy/proxy-gate.ts";
+import type { StrangerLimits } from "./server/stranger-limits.ts";
+import type { PortTls } from "./tls/tls-gate.ts";
+import type { ProtocolGate } from "./wrong-port/protocol-gate.ts";
 
 export type RpcClient = Pick<Client, "makeUnaryRequest" | "makeServerStreamRequest" | "makeBidiStreamRequest">;
 

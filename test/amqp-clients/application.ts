@@ -10,10 +10,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Program } from "../support/outside-clients/program.js";
-import { until } from "../support/until.js";
-import { PYTHON, PYTHON_PATH, stageTest } from "./stage.js";
-import { killWithoutLoss } from "./survive.js";
+import { Program } from "../support/outside-clients/program.ts";
+import { until } from "../support/until.ts";
+import { PYTHON, PYTHON_PATH, stageTest } from "./stage.ts";
+import { killWithoutLoss } from "./survive.ts";
 
 /** The address of the node that all applications share, if RabbitMQ is installed. */
 const RABBITMQ = process.env["RABBITMQ_ADDRESS"];

@@ -1,5 +1,5 @@
-import { stageTest } from "./stage.js";
-import { SURVIVES, survive } from "./survive.js";
+import { stageTest } from "./stage.ts";
+import { SURVIVES, survive } from "./survive.ts";
 
 stageTest(SURVIVES, (stage) =>
   survive(stage, (_, command, args) => stage.startPython(command, ["-m", "aio_pika_driver", command, ...args])),

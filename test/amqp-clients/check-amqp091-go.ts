@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { stageTest } from "./stage.js";
-import { type Driver, SURVIVES, survive } from "./survive.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { stageTest } from "./stage.ts";
+import { type Driver, SURVIVES, survive } from "./survive.ts";
 
 const driver: Driver = (stage, command, args) =>
   stage.start(command, [join(CLIENT_FOLDER, "driver"), command, ...args]);

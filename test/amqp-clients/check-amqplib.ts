@@ -1,8 +1,8 @@
 import { fileURLToPath } from "node:url";
-import { stageTest } from "./stage.js";
-import { type Driver, SURVIVES, survive } from "./survive.js";
+import { stageTest } from "./stage.ts";
+import { type Driver, SURVIVES, survive } from "./survive.ts";
 
-const PROGRAM = fileURLToPath(new URL("node/amqplib-driver.js", import.meta.url));
+const PROGRAM = fileURLToPath(new URL("node/amqplib-driver.ts", import.meta.url));
 
 const driver: Driver = (stage, command, args) => stage.start(command, [process.execPath, PROGRAM, command, ...args]);
 

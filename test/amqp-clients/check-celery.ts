@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { type Stage, stageTest } from "./stage.js";
-import { killWhileFlowing, QUEUE, SURVIVES } from "./survive.js";
+import { type Stage, stageTest } from "./stage.ts";
+import { killWhileFlowing, QUEUE, SURVIVES } from "./survive.ts";
 
 const WORKER = [
   "-m",

@@ -1,4 +1,4 @@
-import { applicationTests, pythonDriver } from "./application.js";
+import { applicationTests, pythonDriver } from "./application.ts";
 
 applicationTests({
   driver: pythonDriver("nameko_driver"),

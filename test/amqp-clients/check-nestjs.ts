@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { sourceOf } from "./source-of.js";
-import { stageTest } from "./stage.js";
-import { type Driver, QUEUE, SURVIVES, survive } from "./survive.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { sourceOf } from "./source-of.ts";
+import { stageTest } from "./stage.ts";
+import { type Driver, QUEUE, SURVIVES, survive } from "./survive.ts";
 
 const driver: Driver = (stage, command, args) =>
   stage.start(command, [process.execPath, sourceOf("node/nestjs-driver.mjs"), command, ...args], {

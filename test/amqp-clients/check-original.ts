@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { findDifferences, searchOf } from "../support/finder/find-differences.js";
-import type { Subject } from "../support/finder/subject.js";
-import { STEADY_LEADERS } from "../support/in-process-cluster.js";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { type Brokers, ORIGINAL } from "./original/broker.js";
-import { episodeSubject } from "./original/episodes/episode-subject.js";
-import { managementSubject } from "./original/management/management-subject.js";
-import { messagingSubject } from "./original/messaging/messaging-subject.js";
-import { RabbitmqNode } from "./rabbitmq/rabbitmq-node.js";
-import { stageTest } from "./stage.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { findDifferences, searchOf } from "../support/finder/find-differences.ts";
+import type { Subject } from "../support/finder/subject.ts";
+import { STEADY_LEADERS } from "../support/in-process-cluster.ts";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { type Brokers, ORIGINAL } from "./original/broker.ts";
+import { episodeSubject } from "./original/episodes/episode-subject.ts";
+import { managementSubject } from "./original/management/management-subject.ts";
+import { messagingSubject } from "./original/messaging/messaging-subject.ts";
+import { RabbitmqNode } from "./rabbitmq/rabbitmq-node.ts";
+import { stageTest } from "./stage.ts";
 
 /** Sequences mostly wait for disks, timers and statistics. */
 const CONCURRENCY = 6;

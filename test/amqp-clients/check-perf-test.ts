@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { startJava } from "../support/outside-clients/start-java.js";
-import { stageTest } from "./stage.js";
-import { QUEUE } from "./survive.js";
+import { startJava } from "../support/outside-clients/start-java.ts";
+import { stageTest } from "./stage.ts";
+import { QUEUE } from "./survive.ts";
 
 const FLAGS =
   "--quorum-queue --producers 3 --consumers 3 --confirm 50 --qos 50 --rate 200 --interval 1 --connection-recovery-interval 1";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { Guide } from "../support/guide.js";
-import { stageTest } from "./stage.js";
-import { SURVIVES, survive } from "./survive.js";
+import { Guide } from "../support/guide.ts";
+import { stageTest } from "./stage.ts";
+import { SURVIVES, survive } from "./survive.ts";
 
 stageTest(SURVIVES, (stage) =>
   survive(stage, (_, command, args) => stage.startPython(command, ["-m", "pika_driver", command, ...args])),

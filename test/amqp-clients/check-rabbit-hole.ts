@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "amqplib";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { CLIENT_FOLDER, ClientStage } from "../support/outside-clients/client-stage.js";
-import { withSecuredCluster } from "../support/with-secured-cluster.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { CLIENT_FOLDER, ClientStage } from "../support/outside-clients/client-stage.ts";
+import { withSecuredCluster } from "../support/with-secured-cluster.ts";
 
 test("rabbit-hole reads a client's numbers, and creates, updates and deletes Terraform's resources", async () => {
   const [api, amqp] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];

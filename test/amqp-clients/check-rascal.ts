@@ -1,5 +1,5 @@
-import { applicationTests } from "./application.js";
-import { sourceOf } from "./source-of.js";
+import { applicationTests } from "./application.ts";
+import { sourceOf } from "./source-of.ts";
 
 applicationTests({
   driver: () => [process.execPath, sourceOf("node/rascal-driver.mjs")],

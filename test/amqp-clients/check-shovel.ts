@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { type Channel, type ChannelModel, type ConsumeMessage, connect, type Options } from "amqplib";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { NO_PROFILES, QUIRE } from "../support/run-quire.js";
-import { RabbitmqNode } from "./rabbitmq/rabbitmq-node.js";
-import { sourceOf } from "./source-of.js";
-import { stageTest } from "./stage.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { NO_PROFILES, QUIRE } from "../support/run-quire.ts";
+import { RabbitmqNode } from "./rabbitmq/rabbitmq-node.ts";
+import { sourceOf } from "./source-of.ts";
+import { stageTest } from "./stage.ts";
 
 const MANUAL = readFileSync(sourceOf("../../docs/move-in/rabbitmq.md"), "utf8");
 const blockWith = (text: string): string =>

@@ -1,6 +1,6 @@
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { javaCommand } from "../support/outside-clients/start-java.js";
-import { applicationTests } from "./application.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { javaCommand } from "../support/outside-clients/start-java.ts";
+import { applicationTests } from "./application.ts";
 
 applicationTests({
   driver: (folder) => [...javaCommand(CLIENT_FOLDER, folder), "StreamDriver"],

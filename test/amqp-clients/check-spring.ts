@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { startJava } from "../support/outside-clients/start-java.js";
-import { stageTest } from "./stage.js";
-import { type Driver, QUEUE, SURVIVES, survive } from "./survive.js";
+import { startJava } from "../support/outside-clients/start-java.ts";
+import { stageTest } from "./stage.ts";
+import { type Driver, QUEUE, SURVIVES, survive } from "./survive.ts";
 
 const driver: Driver = (stage, command, args) => startJava(stage, command, ["SpringDriver", command, ...args]);
 

@@ -6,10 +6,10 @@ import {
   nodePackages,
   ownDependency,
   pythonPackages,
-} from "../support/outside-clients/installation.js";
-import { runSuites } from "../support/outside-clients/run-suites.js";
-import { RabbitmqNode } from "./rabbitmq/rabbitmq-node.js";
-import { sourceOf } from "./source-of.js";
+} from "../support/outside-clients/installation.ts";
+import { runSuites } from "../support/outside-clients/run-suites.ts";
+import { RabbitmqNode } from "./rabbitmq/rabbitmq-node.ts";
+import { sourceOf } from "./source-of.ts";
 
 const NEST = "12.6.3";
 const POM = sourceOf("java/pom.xml");

@@ -1,9 +1,9 @@
 import { delimiter } from "node:path";
-import { CLIENT_FOLDER, ClientStage, stageTests } from "../support/outside-clients/client-stage.js";
-import type { Program } from "../support/outside-clients/program.js";
-import { TcpProxy } from "../support/tcp-proxy.js";
-import type { SecuredCluster } from "../support/with-secured-cluster.js";
-import { sourceOf } from "./source-of.js";
+import { CLIENT_FOLDER, ClientStage, stageTests } from "../support/outside-clients/client-stage.ts";
+import type { Program } from "../support/outside-clients/program.ts";
+import { TcpProxy } from "../support/tcp-proxy.ts";
+import type { SecuredCluster } from "../support/with-secured-cluster.ts";
+import { sourceOf } from "./source-of.ts";
 
 export const PYTHON = ["python3", "-u", "-B"];
 export const PYTHON_PATH = [CLIENT_FOLDER, sourceOf("python")].join(delimiter);

@@ -8,8 +8,8 @@
  * - `read N R` before it acknowledges a message. R is 1 if the message is marked as redelivered.
  */
 import assert from "node:assert/strict";
-import type { Program } from "../support/outside-clients/program.js";
-import type { Stage } from "./stage.js";
+import type { Program } from "../support/outside-clients/program.ts";
+import type { Stage } from "./stage.ts";
 
 export const QUEUE = "orders";
 const MESSAGES_PER_STEP = 20;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { QuireError } from "../../src/base/errors.js";
-import { nodeId } from "../../src/base/ids.js";
-import type { TopicRequest } from "../../src/core/cluster/view.js";
-import { refusal } from "../support/refusals.js";
-import { type Message, until } from "../support/stubs.js";
-import { startEdge, startPair } from "./edge-fixture.js";
+import { QuireError } from "../../src/base/errors.ts";
+import { nodeId } from "../../src/base/ids.ts";
+import type { TopicRequest } from "../../src/core/cluster/view.ts";
+import { refusal } from "../support/refusals.ts";
+import { type Message, until } from "../support/stubs.ts";
+import { startEdge, startPair } from "./edge-fixture.ts";
 
 test("a topic is created as requested, and the answer comes when every partition has a leader", async (context) => {
   const { view, admin, stubs, lead } = await startEdge(context);

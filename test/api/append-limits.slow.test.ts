@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { partitionOfKey } from "../../src/base/algorithms/murmur2.js";
-import { features } from "../../src/base/feature-level.js";
-import { fromStatus } from "../../src/wire/status.js";
-import { refusal } from "../support/refusals.js";
-import type { Message } from "../support/stubs.js";
-import { startEdge, startPair } from "./edge-fixture.js";
+import { partitionOfKey } from "../../src/base/algorithms/murmur2.ts";
+import { features } from "../../src/base/feature-level.ts";
+import { fromStatus } from "../../src/wire/status.ts";
+import { refusal } from "../support/refusals.ts";
+import type { Message } from "../support/stubs.ts";
+import { startEdge, startPair } from "./edge-fixture.ts";
 
 /** The default deadline is too short for a busy machine. */
 const patient = { deadlineMs: 120_000 };

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { partitionOfKey } from "../../src/base/algorithms/murmur2.js";
-import { nodeId, term } from "../../src/base/ids.js";
-import { RecordsCursor } from "../../src/wire/codecs/records-codec.js";
-import { fromStatus } from "../../src/wire/status.js";
-import { refusal } from "../support/refusals.js";
-import { type Message, until } from "../support/stubs.js";
-import { startEdge, startPair } from "./edge-fixture.js";
+import { partitionOfKey } from "../../src/base/algorithms/murmur2.ts";
+import { nodeId, term } from "../../src/base/ids.ts";
+import { RecordsCursor } from "../../src/wire/codecs/records-codec.ts";
+import { fromStatus } from "../../src/wire/status.ts";
+import { refusal } from "../support/refusals.ts";
+import { type Message, until } from "../support/stubs.ts";
+import { startEdge, startPair } from "./edge-fixture.ts";
 
 const record = (value: string, key?: string): Message => ({
   value: Buffer.from(value),

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { awaitNamedIds } from "../../src/api/await-named-ids.js";
-import { createMethodTable } from "../../src/api/method-table.js";
-import { ownedId } from "../../src/base/access/producer-owner.js";
-import { ownCall } from "../../src/base/call-context.js";
-import type { ActiveCall } from "../../src/server/listener/grpc/active-call.js";
-import { produceService, transactionService } from "../../src/wire/services.js";
-import { linkBrokers } from "../server/routing/linked-brokers.js";
-import { FakeClock } from "../support/fake-clock.js";
+import { awaitNamedIds } from "../../src/api/await-named-ids.ts";
+import { createMethodTable } from "../../src/api/method-table.ts";
+import { ownedId } from "../../src/base/access/producer-owner.ts";
+import { ownCall } from "../../src/base/call-context.ts";
+import type { ActiveCall } from "../../src/server/listener/grpc/active-call.ts";
+import { produceService, transactionService } from "../../src/wire/services.ts";
+import { linkBrokers } from "../server/routing/linked-brokers.ts";
+import { FakeClock } from "../support/fake-clock.ts";
 
 const NAMED_ID = 7;
 

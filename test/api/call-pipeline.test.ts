@@ -2,17 +2,17 @@ import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { test } from "node:test";
 import { Client, credentials, Metadata, type ServerUnaryCall, type ServiceError } from "@grpc/grpc-js";
-import { InvariantError } from "../../src/base/assert.js";
-import type { CallContext } from "../../src/base/call-context.js";
-import { QuireError } from "../../src/base/errors.js";
-import { silentLogger } from "../../src/base/ports.js";
-import type { ActiveCall, CallStep } from "../../src/server/listener/grpc/active-call.js";
-import { CallPipeline } from "../../src/server/listener/grpc/call-pipeline.js";
-import { forwardingHeaders } from "../../src/wire/forwarding.js";
-import { adminService, clusterService, fetchService, groupService, produceService } from "../../src/wire/services.js";
-import { fromGrpcError } from "../../src/wire/status.js";
-import { FakeClock, settle } from "../support/fake-clock.js";
-import { startEdge } from "./edge-fixture.js";
+import { InvariantError } from "../../src/base/assert.ts";
+import type { CallContext } from "../../src/base/call-context.ts";
+import { QuireError } from "../../src/base/errors.ts";
+import { silentLogger } from "../../src/base/ports.ts";
+import type { ActiveCall, CallStep } from "../../src/server/listener/grpc/active-call.ts";
+import { CallPipeline } from "../../src/server/listener/grpc/call-pipeline.ts";
+import { forwardingHeaders } from "../../src/wire/forwarding.ts";
+import { adminService, clusterService, fetchService, groupService, produceService } from "../../src/wire/services.ts";
+import { fromGrpcError } from "../../src/wire/status.ts";
+import { FakeClock, settle } from "../support/fake-clock.ts";
+import { startEdge } from "./edge-fixture.ts";
 
 interface TestCall {
   readonly clock: FakeClock;

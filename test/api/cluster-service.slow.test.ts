@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { METADATA_REPLICA_SET, nodeId } from "../../src/base/ids.js";
-import { clusterService } from "../../src/wire/services.js";
-import { refusal } from "../support/refusals.js";
-import { type Message, until } from "../support/stubs.js";
-import { grpcFrame, openUnreadStream } from "../support/unread-stream.js";
-import { startEdge } from "./edge-fixture.js";
+import { METADATA_REPLICA_SET, nodeId } from "../../src/base/ids.ts";
+import { clusterService } from "../../src/wire/services.ts";
+import { refusal } from "../support/refusals.ts";
+import { type Message, until } from "../support/stubs.ts";
+import { grpcFrame, openUnreadStream } from "../support/unread-stream.ts";
+import { startEdge } from "./edge-fixture.ts";
 
 const names = (topics: readonly Message[]): string[] => topics.map(({ name }) => name);
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { writeCopy } from "../../src/api/copy-service.js";
-import type { Edge } from "../../src/api/edge.js";
-import type { CallContext } from "../../src/base/call-context.js";
-import type { WriteCopyRequest } from "../../src/wire/generated/messages.js";
-import type { Init } from "../../src/wire/messages/messages.js";
-import { copyService } from "../../src/wire/services.js";
+import { writeCopy } from "../../src/api/copy-service.ts";
+import type { Edge } from "../../src/api/edge.ts";
+import type { CallContext } from "../../src/base/call-context.ts";
+import type { WriteCopyRequest } from "../../src/wire/generated/messages.ts";
+import type { Init } from "../../src/wire/messages/messages.ts";
+import { copyService } from "../../src/wire/services.ts";
 
 const { requestSerialize, requestDeserialize } = copyService.WriteCopy;
 const ROUTED = { endOffset: 1, logStartOffset: 0 };

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { MemoryMetrics } from "../support/memory-metrics.js";
-import { refusal } from "../support/refusals.js";
-import { until } from "../support/stubs.js";
-import { startEdge, startPair } from "./edge-fixture.js";
-import { message, results } from "./produce-messages.js";
+import type { MemoryMetrics } from "../support/memory-metrics.ts";
+import { refusal } from "../support/refusals.ts";
+import { until } from "../support/stubs.ts";
+import { startEdge, startPair } from "./edge-fixture.ts";
+import { message, results } from "./produce-messages.ts";
 
 const refused = (metrics: MemoryMetrics, reason: string): number =>
   metrics.count("quire_requests_refused_total", { reason });

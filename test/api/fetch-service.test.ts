@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fromStatus } from "../../src/wire/status.js";
-import { batchOf } from "../support/batches.js";
-import { refusal } from "../support/refusals.js";
-import { type Message, until } from "../support/stubs.js";
-import { startEdge, startPair } from "./edge-fixture.js";
+import { fromStatus } from "../../src/wire/status.ts";
+import { batchOf } from "../support/batches.ts";
+import { refusal } from "../support/refusals.ts";
+import { type Message, until } from "../support/stubs.ts";
+import { startEdge, startPair } from "./edge-fixture.ts";
 
 test("a fetch through any broker returns the stored bytes of the leader", async (context) => {
   const { asked, replicas } = await startPair(context);

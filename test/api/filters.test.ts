@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StreamFilters } from "../../src/api/stream-filters.js";
-import { features } from "../../src/base/feature-level.js";
-import { compileFilter } from "../../src/base/filters/compile-filter.js";
-import { fromStatus } from "../../src/wire/status.js";
-import { startEdge, startPair } from "./edge-fixture.js";
+import { StreamFilters } from "../../src/api/stream-filters.ts";
+import { features } from "../../src/base/feature-level.ts";
+import { compileFilter } from "../../src/base/filters/compile-filter.ts";
+import { fromStatus } from "../../src/wire/status.ts";
+import { startEdge, startPair } from "./edge-fixture.ts";
 
 const filter = { where: "region = 'eu'" };
 

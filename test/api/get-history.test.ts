@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Snapshot } from "../../src/server/statistics/snapshot.js";
-import { refusal } from "../support/refusals.js";
-import type { Message } from "../support/stubs.js";
-import { startEdge } from "./edge-fixture.js";
+import type { Snapshot } from "../../src/server/statistics/snapshot.ts";
+import { refusal } from "../support/refusals.ts";
+import type { Message } from "../support/stubs.ts";
+import { startEdge } from "./edge-fixture.ts";
 
 test("a broker answers with the history of the cluster, a broker, a topic and a group", async (context) => {
   const { view, groups, stubs, lead, statistics, clock } = await startEdge(context);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startTestCluster } from "../../src/testing/start-test-cluster.js";
+import { startTestCluster } from "../../src/testing/start-test-cluster.ts";
 
 test("any broker names the connection of a heavy producer, with an id that closes it", async (t) => {
   const cluster = await startTestCluster({ seed: 1 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { refusal } from "../support/refusals.js";
-import { startEdge } from "./edge-fixture.js";
+import { refusal } from "../support/refusals.ts";
+import { startEdge } from "./edge-fixture.ts";
 
 const begin = (
   groups: Awaited<ReturnType<typeof startEdge>>["groups"],

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { connect } from "../../src/client/index.js";
-import { fromStatus } from "../../src/wire/status.js";
-import type { Message } from "../support/stubs.js";
-import { startEdge } from "./edge-fixture.js";
+import { connect } from "../../src/client/index.ts";
+import { fromStatus } from "../../src/wire/status.ts";
+import type { Message } from "../support/stubs.ts";
+import { startEdge } from "./edge-fixture.ts";
 
 const PARTITIONS = 10_000;
 const topic = "n".repeat(249);

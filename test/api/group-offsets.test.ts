@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fromStatus } from "../../src/wire/status.js";
-import { refusal } from "../support/refusals.js";
-import { type Message, until } from "../support/stubs.js";
-import { startEdge, startPair } from "./edge-fixture.js";
+import { fromStatus } from "../../src/wire/status.ts";
+import { refusal } from "../support/refusals.ts";
+import { type Message, until } from "../support/stubs.ts";
+import { startEdge, startPair } from "./edge-fixture.ts";
 
 /**
  * Broker 2 leads three partitions with two records each. Member `m` of `billing` owns them. Broker 1 gets the requests.

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseUpdateTopic } from "../../src/api/admin-requests.js";
-import { updateTopicMessage } from "../../src/api/topic-messages.js";
-import { adminService } from "../../src/wire/services.js";
+import { parseUpdateTopic } from "../../src/api/admin-requests.ts";
+import { updateTopicMessage } from "../../src/api/topic-messages.ts";
+import { adminService } from "../../src/wire/services.ts";
 
 const { requestSerialize, requestDeserialize } = adminService.UpdateTopic;
 const change = { partitions: 4, keepOrder: true, fences: [3, 0] };

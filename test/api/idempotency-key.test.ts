@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { keyedRequest } from "../../src/api/idempotency-key.js";
-import { hasOtherOwner, ownedId, ownerMarkOf, reservedNumberOf } from "../../src/base/access/producer-owner.js";
-import { producersToForget } from "../../src/core/broker/producers/producers-to-forget.js";
+import { keyedRequest } from "../../src/api/idempotency-key.ts";
+import { hasOtherOwner, ownedId, ownerMarkOf, reservedNumberOf } from "../../src/base/access/producer-owner.ts";
+import { producersToForget } from "../../src/core/broker/producers/producers-to-forget.ts";
 
 const idsOf = (user: string | undefined, count: number): number[] =>
   Array.from({ length: count }, (_, key) => keyedRequest(`key ${key}`, user, []).producer.producerId);

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { QuireError } from "../../src/base/errors.js";
-import { nodeId } from "../../src/base/ids.js";
-import { limits } from "../../src/base/limits.js";
-import { refusal } from "../support/refusals.js";
-import { startEdge, startPair } from "./edge-fixture.js";
+import { QuireError } from "../../src/base/errors.ts";
+import { nodeId } from "../../src/base/ids.ts";
+import { limits } from "../../src/base/limits.ts";
+import { refusal } from "../support/refusals.ts";
+import { startEdge, startPair } from "./edge-fixture.ts";
 
 const EPOCHS = 8_192;
 

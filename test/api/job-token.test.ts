@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { tokenQueue } from "../../src/api/queues/job-token.js";
-import type { ClusterView } from "../../src/core/cluster/view.js";
+import { tokenQueue } from "../../src/api/queues/job-token.ts";
+import type { ClusterView } from "../../src/core/cluster/view.ts";
 
 const clusterIn = (featureLevel: number, heldTokens: string[]) =>
   tokenQueue({ featureLevel, clusterId: "abcdefghij" } as ClusterView, 1, heldTokens).cluster;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { Stream, Stubs } from "../support/stubs.js";
-import { startEdge } from "./edge-fixture.js";
+import type { Stream, Stubs } from "../support/stubs.ts";
+import { startEdge } from "./edge-fixture.ts";
 
 async function startWith(context: TestContext, partitions = 4) {
   const edge = await startEdge(context);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Stream } from "../support/stubs.js";
-import { startEdge } from "./edge-fixture.js";
+import type { Stream } from "../support/stubs.ts";
+import { startEdge } from "./edge-fixture.ts";
 
 const endings: Readonly<Record<string, (stream: Stream) => void>> = {
   "the client cancels it": ({ call }) => call.cancel(),

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type MetadataChange, MetadataFeed } from "../../src/api/metadata-feed.js";
-import { FakeClock } from "../support/fake-clock.js";
-import { FakeView } from "../support/fake-view.js";
+import { type MetadataChange, MetadataFeed } from "../../src/api/metadata-feed.ts";
+import { FakeClock } from "../support/fake-clock.ts";
+import { FakeView } from "../support/fake-view.ts";
 
 function watched(costMs: number): { view: FakeView; clock: FakeClock; reports: MetadataChange[] } {
   const view = new FakeView(1);

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { connect } from "../../src/client/index.js";
-import { refusal } from "../support/refusals.js";
-import type { Message } from "../support/stubs.js";
-import { startEdge } from "./edge-fixture.js";
+import { connect } from "../../src/client/index.ts";
+import { refusal } from "../support/refusals.ts";
+import type { Message } from "../support/stubs.ts";
+import { startEdge } from "./edge-fixture.ts";
 
 const TOPICS = 50_000;
 const names = Array.from({ length: TOPICS }, (_, i) => `${"n".repeat(244)}${String(i).padStart(5, "0")}`);

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { status } from "@grpc/grpc-js";
-import { LOOKUP_MS, type MethodRow, onlyFor, unary, withParts } from "../../src/api/method-row.js";
-import { createMethodTable, rowsFor } from "../../src/api/method-table.js";
-import { anyUser } from "../../src/api/security/needs.js";
-import type { ServerEdge } from "../../src/api/server-edge.js";
-import { transactionService } from "../../src/wire/services.js";
-import { PlainClient } from "../system/plain-client.js";
-import { startEdge } from "./edge-fixture.js";
+import { LOOKUP_MS, type MethodRow, onlyFor, unary, withParts } from "../../src/api/method-row.ts";
+import { createMethodTable, rowsFor } from "../../src/api/method-table.ts";
+import { anyUser } from "../../src/api/security/needs.ts";
+import type { ServerEdge } from "../../src/api/server-edge.ts";
+import { transactionService } from "../../src/wire/services.ts";
+import { PlainClient } from "../system/plain-client.ts";
+import { startEdge } from "./edge-fixture.ts";
 
 const countsOwnBroker: MethodRow<ServerEdge & { readonly missing: number }> = unary(
   transactionService.CountHalfMessages,

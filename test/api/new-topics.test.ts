@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { partitionOfKey } from "../../src/base/algorithms/murmur2.js";
-import { nodeId } from "../../src/base/ids.js";
-import { refusal } from "../support/refusals.js";
-import { type Message, until } from "../support/stubs.js";
-import { startPair } from "./edge-fixture.js";
+import { partitionOfKey } from "../../src/base/algorithms/murmur2.ts";
+import { nodeId } from "../../src/base/ids.ts";
+import { refusal } from "../support/refusals.ts";
+import { type Message, until } from "../support/stubs.ts";
+import { startPair } from "./edge-fixture.ts";
 
 /**
  * The controller has just enlarged `orders` from one partition to four, and created `news`. The broker that gets the

@@ -1,5 +1,5 @@
-import { batchOf } from "../support/batches.js";
-import type { Message, Stream } from "../support/stubs.js";
+import { batchOf } from "../support/batches.ts";
+import type { Message, Stream } from "../support/stubs.ts";
 
 /** A batch for the generated stubs. */
 export const message = (correlationId: number, values: readonly string[], change: Message = {}): Message => {

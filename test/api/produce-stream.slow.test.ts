@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Permissions } from "../../src/base/access/access.js";
-import { QuireError } from "../../src/base/errors.js";
-import { term } from "../../src/base/ids.js";
-import type { CallStep } from "../../src/server/listener/grpc/active-call.js";
-import { produceService } from "../../src/wire/services.js";
-import { fromStatus } from "../../src/wire/status.js";
-import { type Message, stalls, until } from "../support/stubs.js";
-import { grpcFrame, openUnreadStream } from "../support/unread-stream.js";
-import { startEdge } from "./edge-fixture.js";
-import { message, results } from "./produce-messages.js";
+import type { Permissions } from "../../src/base/access/access.ts";
+import { QuireError } from "../../src/base/errors.ts";
+import { term } from "../../src/base/ids.ts";
+import type { CallStep } from "../../src/server/listener/grpc/active-call.ts";
+import { produceService } from "../../src/wire/services.ts";
+import { fromStatus } from "../../src/wire/status.ts";
+import { type Message, stalls, until } from "../support/stubs.ts";
+import { grpcFrame, openUnreadStream } from "../support/unread-stream.ts";
+import { startEdge } from "./edge-fixture.ts";
+import { message, results } from "./produce-messages.ts";
 
 test("each batch of a message gets its own outcome", async (context) => {
   const { view, stubs, lead } = await startEdge(context);

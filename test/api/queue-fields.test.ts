@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { resultFields } from "../../src/api/queues/queue-fields.js";
-import { KIB, queueLimits } from "../../src/base/limits.js";
+import { resultFields } from "../../src/api/queues/queue-fields.ts";
+import { KIB, queueLimits } from "../../src/base/limits.ts";
 
 test("a result that waits for its leader keeps only the shortened text of its error", () => {
   setFlagsFromString("--expose-gc");

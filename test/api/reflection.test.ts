@@ -3,9 +3,9 @@ import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { status } from "@grpc/grpc-js";
-import { allMethods, allServices } from "../support/all-methods.js";
-import { PlainClient } from "../system/plain-client.js";
-import { startEdge } from "./edge-fixture.js";
+import { allMethods, allServices } from "../support/all-methods.ts";
+import { PlainClient } from "../system/plain-client.ts";
+import { startEdge } from "./edge-fixture.ts";
 
 const services = allServices.filter((methods) =>
   Object.values(methods).some(({ path }) => path.startsWith("/quire.v1.")),

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { createMethodTable } from "../../src/api/method-table.js";
-import { features } from "../../src/base/feature-level.js";
-import { enforceQuotas } from "../../src/server/listener/grpc/enforce-quotas.js";
-import { fromStatus } from "../../src/wire/status.js";
-import { createQuotas } from "../support/quotas.js";
-import { type Message, until } from "../support/stubs.js";
-import { startEdge } from "./edge-fixture.js";
+import { createMethodTable } from "../../src/api/method-table.ts";
+import { features } from "../../src/base/feature-level.ts";
+import { enforceQuotas } from "../../src/server/listener/grpc/enforce-quotas.ts";
+import { fromStatus } from "../../src/wire/status.ts";
+import { createQuotas } from "../support/quotas.ts";
+import { type Message, until } from "../support/stubs.ts";
+import { startEdge } from "./edge-fixture.ts";
 
 /** A broker that leads both partitions of `orders`. Its quotas have a clock that only the test moves. */
 async function start(context: TestContext) {

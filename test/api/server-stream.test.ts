@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
-import { readOneAhead } from "../../src/wire/read-one-ahead.js";
+import { readOneAhead } from "../../src/wire/read-one-ahead.ts";
 
 test("a paused stream of objects reads one object ahead instead of 16", async () => {
   const readsWhilePaused = async (prepare: (stream: Readable) => void): Promise<number> => {

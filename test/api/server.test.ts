@@ -4,13 +4,13 @@ import { promisify } from "node:util";
 import * as grpc from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
 import { protoPath as healthProtoPath } from "grpc-health-check";
-import { createMethodTable } from "../../src/api/method-table.js";
-import { PublicServer } from "../../src/api/server.js";
-import { noOpMetrics, silentLogger } from "../../src/base/ports.js";
-import { createServer } from "../../src/wire/server/grpc-server.js";
-import { refusal } from "../support/refusals.js";
-import { type Message, Stream, until } from "../support/stubs.js";
-import { defaultLimits, startEdge, startPair } from "./edge-fixture.js";
+import { createMethodTable } from "../../src/api/method-table.ts";
+import { PublicServer } from "../../src/api/server.ts";
+import { noOpMetrics, silentLogger } from "../../src/base/ports.ts";
+import { createServer } from "../../src/wire/server/grpc-server.ts";
+import { refusal } from "../support/refusals.ts";
+import { type Message, Stream, until } from "../support/stubs.ts";
+import { defaultLimits, startEdge, startPair } from "./edge-fixture.ts";
 
 const healthPackage: Message = grpc.loadPackageDefinition(loadSync(healthProtoPath, { enums: String }));
 

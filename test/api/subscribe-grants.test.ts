@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { CallStep } from "../../src/server/listener/grpc/active-call.js";
-import { until } from "../support/stubs.js";
-import { startEdge } from "./edge-fixture.js";
+import type { CallStep } from "../../src/server/listener/grpc/active-call.ts";
+import { until } from "../support/stubs.ts";
+import { startEdge } from "./edge-fixture.ts";
 
 const asBroker: CallStep = (call) => {
   call.context = { ...call.context, forwarded: true };

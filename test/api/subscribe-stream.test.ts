@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type TestContext, test } from "node:test";
-import { nodeId, term } from "../../src/base/ids.js";
-import { fetchService } from "../../src/wire/services.js";
-import { fromStatus } from "../../src/wire/status.js";
-import { type Message, type Stream, stalls, until } from "../support/stubs.js";
-import { grpcFrame, openUnreadStream } from "../support/unread-stream.js";
-import { type EdgeOptions, startEdge } from "./edge-fixture.js";
+import { nodeId, term } from "../../src/base/ids.ts";
+import { fetchService } from "../../src/wire/services.ts";
+import { fromStatus } from "../../src/wire/status.ts";
+import { type Message, type Stream, stalls, until } from "../support/stubs.ts";
+import { grpcFrame, openUnreadStream } from "../support/unread-stream.ts";
+import { type EdgeOptions, startEdge } from "./edge-fixture.ts";
 
 const NAMED = { earliest: { named: 1 }, latest: { named: 2 } } as const;
 const MUCH = 1e12;

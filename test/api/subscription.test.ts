@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Subscription, type SubscriptionHost } from "../../src/api/subscription.js";
-import { offset, term } from "../../src/base/ids.js";
-import type { FetchResult, PartitionReader } from "../../src/core/broker/data-plane-port.js";
-import { settle } from "../support/fake-clock.js";
+import { Subscription, type SubscriptionHost } from "../../src/api/subscription.ts";
+import { offset, term } from "../../src/base/ids.ts";
+import type { FetchResult, PartitionReader } from "../../src/core/broker/data-plane-port.ts";
+import { settle } from "../support/fake-clock.ts";
 
 /**
  * A subscription whose reads end when the test calls `endRead`, and its calls of the stream and the reader in their

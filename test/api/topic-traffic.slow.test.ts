@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { TopicParty } from "../../src/client/index.js";
-import { startTestCluster } from "../../src/testing/start-test-cluster.js";
+import type { TopicParty } from "../../src/client/index.ts";
+import { startTestCluster } from "../../src/testing/start-test-cluster.ts";
 
 async function start(t: TestContext) {
   const cluster = await startTestCluster({ seed: 1 });

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { CallSignal } from "../../src/base/call-signal.js";
-import { onAbort } from "../../src/base/on-abort.js";
-import { withAnySignal } from "../../src/base/waiting.js";
+import { CallSignal } from "../../src/base/call-signal.ts";
+import { onAbort } from "../../src/base/on-abort.ts";
+import { withAnySignal } from "../../src/base/waiting.ts";
 
 const [first, second] = [new Error("first"), new Error("second")];
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { test } from "node:test";
-import { onAbort } from "../../src/base/on-abort.js";
+import { onAbort } from "../../src/base/on-abort.ts";
 
 test("the callbacks of a signal share one listener, which is removed with the last of them", () => {
   const { signal } = new AbortController();

@@ -3,7 +3,7 @@
  * of the caller. Needs the flags of own-buffer.test.ts.
  */
 import { crc32 } from "node:zlib";
-import { ownBuffer, ownCopy, zeroedBuffer } from "../../src/base/own-buffer.js";
+import { ownBuffer, ownCopy, zeroedBuffer } from "../../src/base/own-buffer.ts";
 
 const BYTES = 64;
 const CALLS = {

@@ -3,9 +3,9 @@ import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { ownBuffer, ownCopy, zeroedBuffer } from "../../src/base/own-buffer.js";
+import { ownBuffer, ownCopy, zeroedBuffer } from "../../src/base/own-buffer.ts";
 
-const PROGRAM = fileURLToPath(new URL("own-buffer-program.js", import.meta.url));
+const PROGRAM = fileURLToPath(new URL("own-buffer-program.ts", import.meta.url));
 const FLAGS = [
   "--allow-natives-syntax",
   "--expose-gc",

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../src/base/errors.js";
-import { retryDelayMs } from "../../src/base/retry.js";
-import { systemRandom } from "../../src/base/system-ports.js";
-import * as fc from "../support/fast-check.js";
+import { QuireError } from "../../src/base/errors.ts";
+import { retryDelayMs } from "../../src/base/retry.ts";
+import { systemRandom } from "../../src/base/system-ports.ts";
+import * as fc from "../support/fast-check.ts";
 
 test("property: the pause grows to its maximum, and a broker can ask for up to ten times as much", async () => {
   const delays = { retryDelayMsMin: 20, retryDelayMsMax: 1_000 };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as packaged from "quiremq";
-import { HandlerFailure, QuireError, type ReceivedRecord } from "../../src/client/index.js";
+import { HandlerFailure, QuireError, type ReceivedRecord } from "../../src/client/index.ts";
 
 test("the errors of another copy of Quire are instances of this copy's classes", () => {
   assert.notEqual(packaged.QuireError, QuireError);

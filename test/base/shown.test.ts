@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../src/base/errors.js";
-import { topicNotFound } from "../../src/base/refusals.js";
-import { shown } from "../../src/base/shown.js";
-import { toStatus } from "../../src/wire/status.js";
-import { circular, deepList, HUGE_TEXT } from "../support/extreme-values.js";
+import { QuireError } from "../../src/base/errors.ts";
+import { topicNotFound } from "../../src/base/refusals.ts";
+import { shown } from "../../src/base/shown.ts";
+import { toStatus } from "../../src/wire/status.ts";
+import { circular, deepList, HUGE_TEXT } from "../support/extreme-values.ts";
 
 test("a small value is shown whole, and any other one in short", () => {
   assert.deepEqual(["7", 7, 7n, Number.NaN, undefined, null, { a: [1] }].map(shown), [

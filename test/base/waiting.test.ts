@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { test } from "node:test";
-import { aborted, withAnySignal } from "../../src/base/waiting.js";
+import { aborted, withAnySignal } from "../../src/base/waiting.ts";
 
 test("a combined signal has the reason of the first signal that is aborted, before or during the call", async () => {
   const [first, second] = [new AbortController(), new AbortController()];

@@ -1,16 +1,33 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
+import { QUIRE } from "../support/run-quire.ts";
 
-const QUIRE = fileURLToPath(new URL("../../src/cli/quire.js", import.meta.url));
-/** Removes a function that older releases of Node do not have. */
-const OLD_NODE = "data:text/javascript,import zlib from 'node:zlib'; delete zlib.crc32;";
+/** Removes a method that older releases of Node do not have. */
+const OLD_NODE = ["--import", "data:text/javascript,delete Map.prototype.getOrInsert"];
+const SENTENCE = `Quire needs Node 26 or later; this is Node ${process.versions.node}`;
 
-test("a release of Node that is too old is refused in one line that names the supported releases", () => {
-  const { status, stderr } = spawnSync(process.execPath, ["--import", OLD_NODE, QUIRE, "--version"], {
-    encoding: "utf8",
-  });
-  assert.equal(status, 1);
-  assert.match(stderr, /^Quire needs Node 20 \(20\.19 or later\) or Node 22\.12 or later; this is Node \S+\n$/);
+const runInOldNode = (...args: string[]) => spawnSync(process.execPath, [...OLD_NODE, ...args], { encoding: "utf8" });
+
+test("the command refuses a Node that is too old in one line", () => {
+  const { status, stderr } = runInOldNode(QUIRE, "--version");
+  assert.deepEqual(
+    [status, stderr],
+    [
+      1,
+      `${SENTENCE}
+`,
+    ],
+  );
+});
+
+test("each entry point refuses a Node that is too old, through `import` and through `require`", () => {
+  for (const entry of ["quiremq", "quiremq/testing", "quiremq/outbox", "quiremq/fastify", "quiremq/nestjs"]) {
+    for (const load of ["import", "require"])
+      assert.ok(
+        runInOldNode("--eval", `${load}("${entry}")`).stderr.includes(`Error: ${SENTENCE}
+`),
+        entry,
+      );
+  }
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { QuireError } from "../../src/base/errors.js";
-import { ExitCode, exitCodeOf } from "../../src/cli/command-line/exit-codes.js";
+import { QuireError } from "../../src/base/errors.ts";
+import { ExitCode, exitCodeOf } from "../../src/cli/command-line/exit-codes.ts";
 
 /** Asserts that `run` throws an error with this message, whose exit code is that of wrong usage. */
 export function assertUsageError(run: () => unknown, message: RegExp): void {

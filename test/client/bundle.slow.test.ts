@@ -6,10 +6,10 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { type BuildOptions, build } from "esbuild";
-import { temporaryFolder } from "../support/direct-files.js";
-import { startFakeCluster } from "../support/fake-broker.js";
+import { temporaryFolder } from "../support/direct-files.ts";
+import { startFakeCluster } from "../support/fake-broker.ts";
 
-const CLIENT = fileURLToPath(new URL("../../package/client.js", import.meta.url));
+const CLIENT = fileURLToPath(new URL("../../dist/package/client.js", import.meta.url));
 
 /** Prints the consumed value, and warnings of the client, for example about the thread for group members. */
 const PROGRAM = `

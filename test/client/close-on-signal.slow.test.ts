@@ -3,13 +3,13 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { type AddressInfo, connect as connectSocket, createServer } from "node:net";
 import { describe, type TestContext, test } from "node:test";
-import { connect } from "../../src/client/index.js";
-import { startFakeCluster } from "../support/fake-broker.js";
-import type { FakeCluster } from "../support/fake-cluster.js";
-import { connected, until } from "./harness.js";
+import { connect } from "../../src/client/index.ts";
+import { startFakeCluster } from "../support/fake-broker.ts";
+import type { FakeCluster } from "../support/fake-cluster.ts";
+import { connected, until } from "./harness.ts";
 
-const CLIENT = new URL("../../src/client/index.js", import.meta.url).href;
-const TESTING = new URL("../../src/testing/index.js", import.meta.url).href;
+const CLIENT = new URL("../../src/client/index.ts", import.meta.url).href;
+const TESTING = new URL("../../src/testing/index.ts", import.meta.url).href;
 
 /**
  * Runs a module in a process of its own. It can use `connect`, `brokers`, and `signalled()`, which resolves at the next

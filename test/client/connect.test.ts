@@ -3,13 +3,13 @@ import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { connect, QuireError } from "../../src/client/index.js";
-import { startFakeCluster } from "../support/fake-broker.js";
-import { until } from "../support/until.js";
-import { connected, connectTo } from "./harness.js";
+import { connect, QuireError } from "../../src/client/index.ts";
+import { startFakeCluster } from "../support/fake-broker.ts";
+import { until } from "../support/until.ts";
+import { connected, connectTo } from "./harness.ts";
 
 const run = promisify(execFile);
-const client = fileURLToPath(new URL("../../src/client/index.js", import.meta.url));
+const client = fileURLToPath(new URL("../../src/client/index.ts", import.meta.url));
 
 test("connect succeeds if one of the given brokers answers", async (context) => {
   const { cluster, stop } = await startFakeCluster(2);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import type { ConsumeOptions, Filter, HandlerContext, ReadOptions, Topic } from "../../src/client/index.js";
-import { startMemoryCluster } from "../support/memory-cluster.js";
-import { withRecords } from "./harness.js";
+import type { ConsumeOptions, Filter, HandlerContext, ReadOptions, Topic } from "../../src/client/index.ts";
+import { startMemoryCluster } from "../support/memory-cluster.ts";
+import { withRecords } from "./harness.ts";
 
 const { cluster, quire, until } = await startMemoryCluster();
 after(() => cluster.stop());

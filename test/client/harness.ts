@@ -1,12 +1,12 @@
 import type { TestContext } from "node:test";
-import { connectWith, systemClientPorts } from "../../src/client/connect.js";
-import { type ConnectOptions, type Quire, type Topic, text } from "../../src/client/index.js";
-import type { ClientPorts } from "../../src/client/shared/client-ports.js";
-import { startFakeCluster } from "../support/fake-broker.js";
-import type { FakeCluster } from "../support/fake-cluster.js";
-import { TurnClock } from "../support/turn-clock.js";
+import { connectWith, systemClientPorts } from "../../src/client/connect.ts";
+import { type ConnectOptions, type Quire, type Topic, text } from "../../src/client/index.ts";
+import type { ClientPorts } from "../../src/client/shared/client-ports.ts";
+import { startFakeCluster } from "../support/fake-broker.ts";
+import type { FakeCluster } from "../support/fake-cluster.ts";
+import { TurnClock } from "../support/turn-clock.ts";
 
-export { until } from "../support/until.js";
+export { until } from "../support/until.ts";
 
 /**
  * Shortens the pauses after failures, and turns off pings, because gRPC measures their time limit with the system's

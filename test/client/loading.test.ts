@@ -4,9 +4,9 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build } from "esbuild";
-import { connect } from "../../src/client/index.js";
-import { chunksLoadedBy, modulesIn } from "../support/chunks.js";
-import { startFakeCluster } from "../support/fake-broker.js";
+import { connect } from "../../src/client/index.ts";
+import { chunksLoadedBy, modulesIn } from "../support/chunks.ts";
+import { startFakeCluster } from "../support/fake-broker.ts";
 
 /** Returns the files and the packages that a compiled module of the client loads with static imports. */
 async function importsOf(name: string): Promise<{ files: string[]; packages: string[] }> {
@@ -35,7 +35,7 @@ async function importsOf(name: string): Promise<{ files: string[]; packages: str
 }
 
 test("importing the package loads a few files and no other package", async () => {
-  const { files, packages } = await importsOf("index.js");
+  const { files, packages } = await importsOf("index.ts");
   assert.ok(files.length <= 10, files.join(" "));
   assert.deepEqual(packages, []);
 });
@@ -44,7 +44,7 @@ test("connecting loads about a hundred chunks, and only packages without native 
   const chunks = chunksLoadedBy('require("quiremq").connect({ unknown: true }).catch(() => {})');
   assert.ok(chunks.flatMap(modulesIn).includes("client/connect"));
   assert.ok(chunks.length <= 120, `${chunks.length} chunks`);
-  const { packages } = await importsOf("connect.js");
+  const { packages } = await importsOf("connect.ts");
   assert.deepEqual(packages, ["@grpc/grpc-js", "fastest-levenshtein", "protobufjs"]);
 });
 
@@ -75,11 +75,4 @@ test("connect uses the options as they were at its call", async (context) => {
   options.brokers.pop();
   options.stallMs = -1;
   await assert.doesNotReject(connecting.then((quire) => quire.close()));
-});
-
-test("with source maps, a stack trace in a clone names the TypeScript files of the client", async () => {
-  const program =
-    'require("./dist/src/client/index.js").connect({ unknown: true }).catch((error) => console.log(error.stack))';
-  const { stdout } = await promisify(execFile)(process.execPath, ["--enable-source-maps", "--eval", program]);
-  assert.match(stdout, /src.client.options.connect-options\.ts:\d+/);
 });

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connect } from "../../src/client/index.js";
-import { protocolClasses } from "../../src/installed/client.js";
-import { startFakeCluster } from "../support/fake-broker.js";
+import { connect } from "../../src/client/index.ts";
+import { protocolClasses } from "../../src/installed/client.ts";
+import { startFakeCluster } from "../support/fake-broker.ts";
 
 test("the methods of protocols are on the prototype, like the other methods of a client", async (context) => {
   const { cluster, stop } = await startFakeCluster(1);

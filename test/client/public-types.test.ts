@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-const INDEX = new URL("../../src/client/index.d.ts", import.meta.url);
+const INDEX = new URL("../../dist/src/client/index.d.ts", import.meta.url);
 
 /** Returns the declaration files that the public index needs, and the packages that they import. */
 function modulesOfTypes(): { files: string[]; packages: string[] } {

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { parse } from "yaml";
-import { complaintsAbout } from "./promtool.js";
-import type { Series, Values } from "./time-series.js";
+import { complaintsAbout } from "./promtool.ts";
+import type { Series, Values } from "./time-series.ts";
 
 const SCRAPE_SECONDS = 2;
 

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { alertRules } from "./alert-scenario.js";
-import { complaintsAbout, complaintsOf, withoutPrometheus } from "./promtool.js";
+import { alertRules } from "./alert-scenario.ts";
+import { complaintsAbout, complaintsOf, withoutPrometheus } from "./promtool.ts";
 
 test("Prometheus accepts the configuration and the alert rules", { skip: withoutPrometheus }, () => {
   assert.equal(complaintsOf(["check", "config"], "deploy/prometheus.yml"), "");

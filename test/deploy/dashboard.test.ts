@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { assertValues } from "./alert-scenario.js";
-import { dashboard, dashboardQueries, dashboardText } from "./dashboard.js";
-import { complaintsAbout, withoutPrometheus } from "./promtool.js";
-import { always } from "./time-series.js";
+import { assertValues } from "./alert-scenario.ts";
+import { dashboard, dashboardQueries, dashboardText } from "./dashboard.ts";
+import { complaintsAbout, withoutPrometheus } from "./promtool.ts";
+import { always } from "./time-series.ts";
 
 test("every expression of the dashboard is valid", { skip: withoutPrometheus }, () => {
   const rules = dashboardQueries.map(({ expression }, at) => ({ record: `expression:${at}`, expr: expression }));

@@ -1,4 +1,4 @@
-import { installedMetrics as metrics } from "../../src/installed/metrics.js";
+import { installedMetrics as metrics } from "../../src/installed/metrics.ts";
 
 /** The metrics of Node processes come from `prom-client`, and `up` from Prometheus. */
 const SELECTOR = /((?:\w+:)?(?:quire|nodejs|process)_\w+(?::\w+)?|\bup\b)(?:\{([^}]*)\})?/g;

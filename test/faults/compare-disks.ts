@@ -1,19 +1,19 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { logIndex } from "../../src/base/ids.js";
-import { noOpMetrics } from "../../src/base/ports.js";
-import { EntryKind } from "../../src/base/records/entry-kind.js";
-import { systemClock } from "../../src/base/system-ports.js";
-import { TailCache } from "../../src/core/storage/cache/tail-cache.js";
-import { openLevelStore } from "../../src/core/storage/database/level-store.js";
-import { nodeFiles } from "../../src/core/storage/disk/node-files.js";
-import type { Frame, Log } from "../../src/core/storage/log.js";
-import { logKeyOf } from "../../src/core/storage/replica-store.js";
-import { openSegmentedLog } from "../../src/core/storage/segments/open-segmented-log.js";
-import { OpenSegments } from "../../src/core/storage/segments/open-segments.js";
-import { SharedFolder } from "../../src/core/storage/shared-folder.js";
-import { SmallLogs } from "../../src/core/storage/small/small-logs.js";
-import { wallTime } from "../support/wall-time.js";
+import { logIndex } from "../../src/base/ids.ts";
+import { noOpMetrics } from "../../src/base/ports.ts";
+import { EntryKind } from "../../src/base/records/entry-kind.ts";
+import { systemClock } from "../../src/base/system-ports.ts";
+import { TailCache } from "../../src/core/storage/cache/tail-cache.ts";
+import { openLevelStore } from "../../src/core/storage/database/level-store.ts";
+import { nodeFiles } from "../../src/core/storage/disk/node-files.ts";
+import type { Frame, Log } from "../../src/core/storage/log.ts";
+import { logKeyOf } from "../../src/core/storage/replica-store.ts";
+import { openSegmentedLog } from "../../src/core/storage/segments/open-segmented-log.ts";
+import { OpenSegments } from "../../src/core/storage/segments/open-segments.ts";
+import { SharedFolder } from "../../src/core/storage/shared-folder.ts";
+import { SmallLogs } from "../../src/core/storage/small/small-logs.ts";
+import { wallTime } from "../support/wall-time.ts";
 
 const READ_BYTES = 4 * 1024 * 1024;
 /** `<replica set>-<replica>`. Logs that were set aside have longer names. */

@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Topic } from "../../src/client/index.js";
-import type { ContinuousReader } from "./continuous-reader.js";
-import type { Load } from "./fault-load.js";
-import { type ReadRecord, readRecord } from "./read-record.js";
-import type { Verdict } from "./send-ledger.js";
+import type { Topic } from "../../src/client/index.ts";
+import type { ContinuousReader } from "./continuous-reader.ts";
+import type { Load } from "./fault-load.ts";
+import { type ReadRecord, readRecord } from "./read-record.ts";
+import type { Verdict } from "./send-ledger.ts";
 
 /** Long enough for a replica with a damaged log to copy it from the others. */
 const REPLICA_TIMEOUT_MS = 45_000;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ContinuousReader, type ReceivedOffset } from "./continuous-reader.js";
+import { ContinuousReader, type ReceivedOffset } from "./continuous-reader.ts";
 
 const NO_PATIENCE = 0;
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ReceivedRecord, Topic } from "../../src/client/index.js";
-import { type ReadRecord, readRecord } from "./read-record.js";
+import type { ReceivedRecord, Topic } from "../../src/client/index.ts";
+import { type ReadRecord, readRecord } from "./read-record.ts";
 
 const POLL_MS = 20;
 /** Enough time for a reader to notice a silent stream, which takes two and a half heartbeats, and to reconnect. */

@@ -1,10 +1,10 @@
 /** Damages the files of a broker. */
 import { closeSync, openSync, readdirSync, readSync, statSync, truncateSync, writeSync } from "node:fs";
 import { basename, join } from "node:path";
-import { nodeFiles } from "../../src/core/storage/disk/node-files.js";
-import { SEGMENT_HEADER_BYTES } from "../../src/core/storage/segments/segment.js";
-import { walkHeaders } from "../../src/core/storage/segments/segment-walk.js";
-import type { SeededRandom } from "../core/consensus/seeded-random.js";
+import { nodeFiles } from "../../src/core/storage/disk/node-files.ts";
+import { SEGMENT_HEADER_BYTES } from "../../src/core/storage/segments/segment.ts";
+import { walkHeaders } from "../../src/core/storage/segments/segment-walk.ts";
+import type { SeededRandom } from "../core/consensus/seeded-random.ts";
 
 const FLIPS = 3;
 /**

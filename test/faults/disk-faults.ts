@@ -1,7 +1,7 @@
-import { flipBits, logFilesOf, truncateSegment } from "./damage-segments.js";
-import { failSyncs } from "./fail-syncs.js";
-import type { Fault, FaultContext, Heal } from "./fault.js";
-import { RESERVE_BYTES } from "./fault-cluster.js";
+import { flipBits, logFilesOf, truncateSegment } from "./damage-segments.ts";
+import { failSyncs } from "./fail-syncs.ts";
+import type { Fault, FaultContext, Heal } from "./fault.ts";
+import { RESERVE_BYTES } from "./fault-cluster.ts";
 
 const SERVED_MS = 4_000;
 const BACK_MS = 5_000;

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { SeededRandom } from "../core/consensus/seeded-random.js";
-import type { Fault } from "./fault.js";
+import type { SeededRandom } from "../core/consensus/seeded-random.ts";
+import type { Fault } from "./fault.ts";
 
 const ONE_IN = 3;
 const BACK_MS = 12_000;

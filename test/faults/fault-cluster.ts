@@ -3,9 +3,9 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
-import { cutPower, LoopDisk } from "./loop-disk.js";
-import { type Host, NamespaceNetwork } from "./namespace-network.js";
+import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.ts";
+import { cutPower, LoopDisk } from "./loop-disk.ts";
+import { type Host, NamespaceNetwork } from "./namespace-network.ts";
 
 const PORT = 9701;
 const PEER_PORT = 9801;
@@ -15,7 +15,7 @@ const POLL_MS = 100;
 /** After this time, a broker counts as lost for good. */
 const READY_MS_MAX = 90_000;
 export const RESERVE_BYTES = 32 * 1024 * 1024;
-const CLOCK_SHIFT = fileURLToPath(new URL("clock-shift.js", import.meta.url));
+const CLOCK_SHIFT = fileURLToPath(new URL("clock-shift.ts", import.meta.url));
 
 export interface FaultClusterOptions {
   readonly folder: string;

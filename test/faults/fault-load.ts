@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type Quire, QuireError, type Topic } from "quiremq";
-import { bytesOf, type KeySequence, type Kind, SendLedger } from "./send-ledger.js";
-import { STALL_MS, type Stall } from "./stalls.js";
+import { bytesOf, type KeySequence, type Kind, SendLedger } from "./send-ledger.ts";
+import { STALL_MS, type Stall } from "./stalls.ts";
 
 const PAUSE_MS = 10;
 const PER_PAUSE = 4;

@@ -1,5 +1,5 @@
-import { table } from "../../src/cli/output/print.js";
-import type { Trial } from "./fault-trial.js";
+import { table } from "../../src/cli/output/print.ts";
+import type { Trial } from "./fault-trial.ts";
 
 const count = (value: number): string => value.toLocaleString("en");
 const ms = (value: number | undefined): string => (value === undefined ? "-" : `${count(Math.round(value))} ms`);

@@ -1,15 +1,15 @@
-import { SeededRandom } from "../core/consensus/seeded-random.js";
-import { compareDisks } from "./compare-disks.js";
-import { ContinuousReader } from "./continuous-reader.js";
-import { pickFault } from "./double-fault.js";
-import type { Fault } from "./fault.js";
-import type { FaultCluster } from "./fault-cluster.js";
-import { type Clients, Load } from "./fault-load.js";
-import { lineOf } from "./fault-report.js";
-import { type Trial, tryFault } from "./fault-trial.js";
-import type { RunOptions } from "./run-options.js";
-import type { Stall } from "./stalls.js";
-import type { Timeline } from "./timeline.js";
+import { SeededRandom } from "../core/consensus/seeded-random.ts";
+import { compareDisks } from "./compare-disks.ts";
+import { ContinuousReader } from "./continuous-reader.ts";
+import { pickFault } from "./double-fault.ts";
+import type { Fault } from "./fault.ts";
+import type { FaultCluster } from "./fault-cluster.ts";
+import { type Clients, Load } from "./fault-load.ts";
+import { lineOf } from "./fault-report.ts";
+import { type Trial, tryFault } from "./fault-trial.ts";
+import type { RunOptions } from "./run-options.ts";
+import type { Stall } from "./stalls.ts";
+import type { Timeline } from "./timeline.ts";
 
 const PARTITIONS = 5;
 /** A larger topic is replaced with a new one, because each fault reads all of its records. */

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { ExitCode } from "../../src/cli/command-line/exit-codes.js";
-import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
-import type { SeededRandom } from "../core/consensus/seeded-random.js";
-import { compareReplicas } from "./compare-replicas.js";
-import type { ContinuousReader } from "./continuous-reader.js";
-import type { Fault } from "./fault.js";
-import type { FaultCluster } from "./fault-cluster.js";
-import type { Load } from "./fault-load.js";
-import type { Verdict } from "./send-ledger.js";
-import type { Timeline } from "./timeline.js";
+import { ExitCode } from "../../src/cli/command-line/exit-codes.ts";
+import { untilClusterComplete } from "../../src/cli/status/until-complete.ts";
+import type { SeededRandom } from "../core/consensus/seeded-random.ts";
+import { compareReplicas } from "./compare-replicas.ts";
+import type { ContinuousReader } from "./continuous-reader.ts";
+import type { Fault } from "./fault.ts";
+import type { FaultCluster } from "./fault-cluster.ts";
+import type { Load } from "./fault-load.ts";
+import type { Verdict } from "./send-ledger.ts";
+import type { Timeline } from "./timeline.ts";
 
 const POLL_MS = 10;
 /** The time without a fault before each one. */

@@ -1,5 +1,5 @@
-import type { SeededRandom } from "../core/consensus/seeded-random.js";
-import type { FaultCluster } from "./fault-cluster.js";
+import type { SeededRandom } from "../core/consensus/seeded-random.ts";
+import type { FaultCluster } from "./fault-cluster.ts";
 
 /** What some faults need besides namespaces and disks. */
 export type Need = "power-cut" | "strace";

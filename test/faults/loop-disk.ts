@@ -1,6 +1,6 @@
 import { mkdir, rm, statfs, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { runTool } from "./run-tool.js";
+import { runTool } from "./run-tool.ts";
 
 const DISK_BYTES = 256 * 1024 * 1024;
 const BALLAST = "ballast";

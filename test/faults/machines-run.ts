@@ -6,15 +6,15 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { bytes, connect, type Quire } from "quiremq";
-import { byMachine } from "../../src/base/cluster/by-machine.js";
-import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { makeCertificates } from "../support/certificates.js";
-import { pidsOf } from "../support/pids-of.js";
-import { runQuire } from "../support/run-quire.js";
-import { until } from "../support/until.js";
-import { CheckedLoad } from "../system/checked-load.js";
-import { MACHINES, type RunOptions } from "./run-options.js";
+import { byMachine } from "../../src/base/cluster/by-machine.ts";
+import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.ts";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { makeCertificates } from "../support/certificates.ts";
+import { pidsOf } from "../support/pids-of.ts";
+import { runQuire } from "../support/run-quire.ts";
+import { until } from "../support/until.ts";
+import { CheckedLoad } from "../system/checked-load.ts";
+import { MACHINES, type RunOptions } from "./run-options.ts";
 
 const PROCESSES = 4;
 const PARTITIONS = 24;

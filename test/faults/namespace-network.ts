@@ -1,5 +1,5 @@
 import { mkdir } from "node:fs/promises";
-import { runTool } from "./run-tool.js";
+import { runTool } from "./run-tool.ts";
 
 /** A broker, by its node id, or the clients. These are in the namespace of this process. */
 export type Host = number;

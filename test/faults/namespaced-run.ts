@@ -3,18 +3,18 @@
  * Everything in them disappears with this process, however it ends.
  */
 import { join } from "node:path";
-import { ExitCode } from "../../src/cli/command-line/exit-codes.js";
-import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
-import { FaultCluster } from "./fault-cluster.js";
-import { connectClients } from "./fault-load.js";
-import { tableOf } from "./fault-report.js";
-import { FaultRun } from "./fault-run.js";
-import { tryDisks } from "./loop-disk.js";
-import { possibleFaults } from "./possible-faults.js";
-import type { RunOptions } from "./run-options.js";
-import { describeStalls } from "./stalls.js";
-import { starve } from "./starve.js";
-import { Timeline } from "./timeline.js";
+import { ExitCode } from "../../src/cli/command-line/exit-codes.ts";
+import { untilClusterComplete } from "../../src/cli/status/until-complete.ts";
+import { FaultCluster } from "./fault-cluster.ts";
+import { connectClients } from "./fault-load.ts";
+import { tableOf } from "./fault-report.ts";
+import { FaultRun } from "./fault-run.ts";
+import { tryDisks } from "./loop-disk.ts";
+import { possibleFaults } from "./possible-faults.ts";
+import type { RunOptions } from "./run-options.ts";
+import { describeStalls } from "./stalls.ts";
+import { starve } from "./starve.ts";
+import { Timeline } from "./timeline.ts";
 
 const FORM_TIMEOUT_MS = 60_000;
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Fault, FaultContext } from "./fault.js";
-import { CLIENTS } from "./namespace-network.js";
+import type { Fault, FaultContext } from "./fault.ts";
+import { CLIENTS } from "./namespace-network.ts";
 
 const LASTS_MS = 4_000;
 const SERVED_MS = 4_000;

@@ -1,12 +1,12 @@
-import { diskFaults } from "./disk-faults.js";
-import type { Fault, Need } from "./fault.js";
-import { networkFaults } from "./network-faults.js";
-import { powerFaults } from "./power-faults.js";
-import { processFaults } from "./process-faults.js";
-import { rollbackFaults } from "./rollback-faults.js";
-import { rotFaults } from "./rot-faults.js";
-import type { RunOptions } from "./run-options.js";
-import { runTool } from "./run-tool.js";
+import { diskFaults } from "./disk-faults.ts";
+import type { Fault, Need } from "./fault.ts";
+import { networkFaults } from "./network-faults.ts";
+import { powerFaults } from "./power-faults.ts";
+import { processFaults } from "./process-faults.ts";
+import { rollbackFaults } from "./rollback-faults.ts";
+import { rotFaults } from "./rot-faults.ts";
+import type { RunOptions } from "./run-options.ts";
+import { runTool } from "./run-tool.ts";
 
 export const ALL_FAULTS: readonly Fault[] = [
   ...processFaults,

@@ -1,4 +1,4 @@
-import type { Fault, FaultContext } from "./fault.js";
+import type { Fault, FaultContext } from "./fault.ts";
 
 const needs = "power-cut" as const;
 const OFF_MS = 1_000;

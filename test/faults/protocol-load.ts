@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Quire } from "quiremq";
-import { sumOf } from "../../src/base/algorithms/sum-of.js";
-import { Conversation, type ConversationOptions, type Tally } from "../soak/conversation.js";
-import type { FlowContext } from "../soak/flows/flow.js";
-import { FLOWS } from "../soak/soak-load.js";
-import type { FaultCluster } from "./fault-cluster.js";
+import { sumOf } from "../../src/base/algorithms/sum-of.ts";
+import { Conversation, type ConversationOptions, type Tally } from "../soak/conversation.ts";
+import type { FlowContext } from "../soak/flows/flow.ts";
+import { FLOWS } from "../soak/soak-load.ts";
+import type { FaultCluster } from "./fault-cluster.ts";
 
 const BODY_BYTES = 200;
 /** With 18 senders, this gives about 250 records per second. */

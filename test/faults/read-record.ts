@@ -1,4 +1,4 @@
-import type { ReceivedRecord } from "../../src/client/index.js";
+import type { ReceivedRecord } from "../../src/client/index.ts";
 
 export interface ReadRecord {
   readonly offset: number;

@@ -2,17 +2,17 @@
  * The program of the run in which a cluster of three becomes a cluster of three other brokers through the command line,
  * while clients write and read. `run-faults.ts` starts it in namespaces of its own, like `namespaced-run.ts`.
  */
-import { ExitCode } from "../../src/cli/command-line/exit-codes.js";
-import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
-import type { Quire, Topic } from "../../src/client/index.js";
-import { runQuire } from "../support/run-quire.js";
-import { until } from "../support/until.js";
-import { ContinuousReader } from "./continuous-reader.js";
-import { FaultCluster } from "./fault-cluster.js";
-import { connectClients, Load } from "./fault-load.js";
-import { tryDisks } from "./loop-disk.js";
-import { type ReadRecord, readRecord } from "./read-record.js";
-import { REPLACEMENT, type RunOptions } from "./run-options.js";
+import { ExitCode } from "../../src/cli/command-line/exit-codes.ts";
+import { untilClusterComplete } from "../../src/cli/status/until-complete.ts";
+import type { Quire, Topic } from "../../src/client/index.ts";
+import { runQuire } from "../support/run-quire.ts";
+import { until } from "../support/until.ts";
+import { ContinuousReader } from "./continuous-reader.ts";
+import { FaultCluster } from "./fault-cluster.ts";
+import { connectClients, Load } from "./fault-load.ts";
+import { tryDisks } from "./loop-disk.ts";
+import { type ReadRecord, readRecord } from "./read-record.ts";
+import { REPLACEMENT, type RunOptions } from "./run-options.ts";
 
 const TOPIC = "replaced";
 const PARTITIONS = 5;

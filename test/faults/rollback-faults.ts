@@ -1,9 +1,9 @@
 import { rmSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { filesIn } from "./damage-segments.js";
-import type { Fault, FaultContext, Heal } from "./fault.js";
-import { runTool } from "./run-tool.js";
+import { filesIn } from "./damage-segments.ts";
+import type { Fault, FaultContext, Heal } from "./fault.ts";
+import { runTool } from "./run-tool.ts";
 
 /** The time in which the other brokers note that the affected one has written since its snapshot. */
 const AFTER_SNAPSHOT_MS = 3_000;

@@ -1,10 +1,10 @@
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type Quire, text } from "quiremq";
-import { MIB } from "../../src/base/limits.js";
-import { untilComplete } from "../../src/cli/status/until-complete.js";
-import { filesIn, flipBit, logFilesOf } from "./damage-segments.js";
-import type { Fault, FaultContext } from "./fault.js";
+import { MIB } from "../../src/base/limits.ts";
+import { untilComplete } from "../../src/cli/status/until-complete.ts";
+import { filesIn, flipBit, logFilesOf } from "./damage-segments.ts";
+import type { Fault, FaultContext } from "./fault.ts";
 
 const WAIT_MS = 60_000;
 const ROT = { damages: true, isAlone: true, isSickness: true, lastsMs: 500, servedMs: 4_000, backMs: 20_000 } as const;

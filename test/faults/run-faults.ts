@@ -7,8 +7,8 @@ import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
-import { ALL_FAULTS, isSelected } from "./possible-faults.js";
-import { KILL_LOOPS, MACHINES, REPLACEMENT, type RunOptions, SICK_BROKER } from "./run-options.js";
+import { ALL_FAULTS, isSelected } from "./possible-faults.ts";
+import { KILL_LOOPS, MACHINES, REPLACEMENT, type RunOptions, SICK_BROKER } from "./run-options.ts";
 
 const PREFIX = "quire-faults-";
 const NAMESPACES = ["--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
@@ -100,12 +100,12 @@ async function runAll(): Promise<number> {
   if (obstacle !== undefined) console.log(`skipped: all faults but the machines and the kill loops (${obstacle})`);
   const inNamespaces = ["unshare", ...NAMESPACES];
   let code = 0;
-  if (injects && obstacle === undefined) code = await run("namespaced-run.js", inNamespaces);
-  if (sickens && obstacle === undefined && code === 0) code = await run("sick-run.js", inNamespaces);
-  if (replaces && obstacle === undefined && code === 0) code = await run("replacement-run.js", inNamespaces);
-  if (runsMachines && code === 0) code = await run("machines-run.js", []);
+  if (injects && obstacle === undefined) code = await run("namespaced-run.ts", inNamespaces);
+  if (sickens && obstacle === undefined && code === 0) code = await run("sick-run.ts", inNamespaces);
+  if (replaces && obstacle === undefined && code === 0) code = await run("replacement-run.ts", inNamespaces);
+  if (runsMachines && code === 0) code = await run("machines-run.ts", []);
   if (!loops || code !== 0) return code;
-  if (process.platform !== "win32") return await run("kill-loops/kill-loop-run.js", []);
+  if (process.platform !== "win32") return await run("kill-loops/kill-loop-run.ts", []);
   console.log("skipped: the kill loops (Windows cannot pause a process with a signal)");
   return 0;
 }

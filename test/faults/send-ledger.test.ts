@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ReadRecord } from "./read-record.js";
-import { bytesOf, type KeySequence, SendLedger } from "./send-ledger.js";
+import type { ReadRecord } from "./read-record.ts";
+import { bytesOf, type KeySequence, SendLedger } from "./send-ledger.ts";
 
 const SEQUENCES: readonly KeySequence[] = [
   { key: "sent-again", partition: 0, kind: "at-least-once" },

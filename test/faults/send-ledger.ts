@@ -1,4 +1,4 @@
-import type { ReadRecord } from "./read-record.js";
+import type { ReadRecord } from "./read-record.ts";
 
 /**
  * How often a record can be written. `at-least-once`: its client retries without idempotence. `once`: it retries with

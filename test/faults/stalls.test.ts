@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describeStalls } from "./stalls.js";
+import { describeStalls } from "./stalls.ts";
 
 const event = (atMs: number, text: string, isPhase = false) => ({ atMs, text, isPhase });
 

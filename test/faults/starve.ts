@@ -1,7 +1,7 @@
 import { fork } from "node:child_process";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import type { Timeline } from "./timeline.js";
+import type { Timeline } from "./timeline.ts";
 
 const BUSY_PER_CORE = 4;
 const WRITERS = 2;
@@ -14,7 +14,7 @@ const NOTED_MS_MIN = 1_000;
  * namespace of the run.
  */
 export function starve(folder: string, timeline: Timeline): void {
-  const start = (...args: string[]) => fork(new URL("hog-program.js", import.meta.url), args);
+  const start = (...args: string[]) => fork(new URL("hog-program.ts", import.meta.url), args);
   for (let count = 0; count < BUSY_PER_CORE * availableParallelism(); count++) start();
   for (let count = 0; count < WRITERS; count++) {
     start(join(folder, `ballast-${count}`)).on("message", (syncMs: number) => {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Topic } from "quiremq";
-import type { RunEvent } from "./stalls.js";
+import type { RunEvent } from "./stalls.ts";
 
 const POLL_MS = 200;
 /** A line with a time further from the machine's comes from a broker whose clock is shifted. */

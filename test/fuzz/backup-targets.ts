@@ -1,11 +1,11 @@
 /** The parsers for the files of a backup. A chunk is decoded only if it matches the checksum in its manifest. */
 
-import { decodeCursor, encodeCursor } from "../../src/core/broker/backup/details/details-cursor.js";
-import { decodeDetails, encodeDetails } from "../../src/core/broker/backup/details/details-page.js";
-import { DirectBody } from "../../src/core/object-store/direct-body.js";
-import { decodeDocument, encodeDocument } from "../../src/tools/backup/document.js";
-import { DETAILS, POSTPONEMENTS } from "../support/job-details.js";
-import type { Target } from "./target.js";
+import { decodeCursor, encodeCursor } from "../../src/core/broker/backup/details/details-cursor.ts";
+import { decodeDetails, encodeDetails } from "../../src/core/broker/backup/details/details-page.ts";
+import { DirectBody } from "../../src/core/object-store/direct-body.ts";
+import { decodeDocument, encodeDocument } from "../../src/tools/backup/document.ts";
+import { DETAILS, POSTPONEMENTS } from "../support/job-details.ts";
+import type { Target } from "./target.ts";
 
 export const backupTargets: readonly Target[] = [
   {

@@ -1,7 +1,7 @@
 /** The parser for the files of `quire apply`. */
-import { stateKinds } from "../../src/installed/state-kinds.js";
-import { parseClusterFile } from "../../src/tools/cluster-file/cluster-file.js";
-import type { Target } from "./target.js";
+import { stateKinds } from "../../src/installed/state-kinds.ts";
+import { parseClusterFile } from "../../src/tools/cluster-file/cluster-file.ts";
+import type { Target } from "./target.ts";
 
 const FILES = [
   "x-a: &a { retentionMs: 7d }\ntopics:\n  - name: a\n    <<: *a\n",

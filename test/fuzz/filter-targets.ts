@@ -1,7 +1,7 @@
 /** The parsers for filters, and the matcher that reads encoded records. */
-import { compileFilter } from "../../src/base/filters/compile-filter.js";
-import { encoded, matchesBody } from "../base/filters/records.js";
-import type { Target } from "./target.js";
+import { compileFilter } from "../../src/base/filters/compile-filter.ts";
+import { encoded, matchesBody } from "../base/filters/records.ts";
+import type { Target } from "./target.ts";
 
 const KEY = "orders.*.#.\\#.eu.\\>";
 export const WHERE = `NOT (a BETWEEN -1.5 AND 2e3 OR "b-c" NOT IN ('it''s', X'00ff')) AND d LIKE '%a_!%' ESCAPE '!' OR e IS NOT NULL AND f <> TRUE`;

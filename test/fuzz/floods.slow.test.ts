@@ -3,16 +3,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import protobuf from "protobufjs";
-import { MIB } from "../../src/base/limits.js";
-import { MalformedRequest } from "../../src/wire/method.js";
-import { MalformedError } from "../../src/wire/protobuf/proto-reader.js";
-import { fetchService } from "../../src/wire/services.js";
-import { allServices } from "../support/all-methods.js";
-import { protoRoot, publicProtoFiles } from "../support/load-proto.js";
-import { allocatedDuring, keptUntilRefusal } from "./memory.js";
-import { field, repeated } from "./mutator.js";
-import { attempt, type Target } from "./target.js";
-import { wireTargets } from "./wire-targets.js";
+import { MIB } from "../../src/base/limits.ts";
+import { MalformedRequest } from "../../src/wire/method.ts";
+import { MalformedError } from "../../src/wire/protobuf/proto-reader.ts";
+import { fetchService } from "../../src/wire/services.ts";
+import { allServices } from "../support/all-methods.ts";
+import { protoRoot, publicProtoFiles } from "../support/load-proto.ts";
+import { allocatedDuring, keptUntilRefusal } from "./memory.ts";
+import { field, repeated } from "./mutator.ts";
+import { attempt, type Target } from "./target.ts";
+import { wireTargets } from "./wire-targets.ts";
 
 /**
  * An object takes at least 24 bytes and a slice of a buffer about 100, so no decoder into objects stays near the size

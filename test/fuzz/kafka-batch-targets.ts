@@ -1,13 +1,13 @@
 /** The parsers of Kafka's record batches, and the conversion of Quire's records to them. */
-import { systemClock } from "../../src/base/system-ports.js";
-import { FromMessageSets } from "../../src/protocols/kafka/listener/message-sets/from-message-sets.js";
-import { offerKafkaBatch } from "../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
-import { RecordsToKafka } from "../../src/protocols/kafka/listener/records/records-to-kafka.js";
-import { kafkaToRecords, plainKafkaToRecords } from "../../src/wire/kafka-batches/kafka-to-records.js";
-import { messageSet, resealedMessage } from "../protocols/kafka/listener/message-sets/message-set.js";
-import { kafkaRecords } from "../protocols/kafka/listener/records/record-arbitraries.js";
-import { kafkaBatch, type Packing, resealed } from "../support/kafka-records.js";
-import { samples, type Target } from "./target.js";
+import { systemClock } from "../../src/base/system-ports.ts";
+import { FromMessageSets } from "../../src/protocols/kafka/listener/message-sets/from-message-sets.ts";
+import { offerKafkaBatch } from "../../src/protocols/kafka/listener/records/offer-kafka-batch.ts";
+import { RecordsToKafka } from "../../src/protocols/kafka/listener/records/records-to-kafka.ts";
+import { kafkaToRecords, plainKafkaToRecords } from "../../src/wire/kafka-batches/kafka-to-records.ts";
+import { messageSet, resealedMessage } from "../protocols/kafka/listener/message-sets/message-set.ts";
+import { kafkaRecords } from "../protocols/kafka/listener/records/record-arbitraries.ts";
+import { kafkaBatch, type Packing, resealed } from "../support/kafka-records.ts";
+import { samples, type Target } from "./target.ts";
 
 const batches = async (packing: Packing): Promise<Buffer[]> =>
   (await samples(kafkaRecords)).map((records) => kafkaBatch(records, { packing }));

@@ -7,22 +7,22 @@ import {
   readRequestBody,
   readRequestHeader,
   readResponseBody,
-} from "../../src/protocols/kafka/protocol/headers.js";
-import { KafkaReader } from "../../src/protocols/kafka/protocol/reader.js";
-import { assignedPartitions, subscribedTopics } from "../../src/protocols/kafka/state/groups/classic/consumer-bytes.js";
-import { committedBatches } from "../../src/protocols/kafka/tools/wire-client/committed-batches.js";
-import { toCopiedBatches } from "../../src/protocols/kafka/tools/wire-client/to-copied-batches.js";
+} from "../../src/protocols/kafka/protocol/headers.ts";
+import { KafkaReader } from "../../src/protocols/kafka/protocol/reader.ts";
+import { assignedPartitions, subscribedTopics } from "../../src/protocols/kafka/state/groups/classic/consumer-bytes.ts";
+import { committedBatches } from "../../src/protocols/kafka/tools/wire-client/committed-batches.ts";
+import { toCopiedBatches } from "../../src/protocols/kafka/tools/wire-client/to-copied-batches.ts";
 import {
   decodeAssignment,
   decodeSubscription,
   encodeAssignment,
   encodeSubscription,
-} from "../protocols/kafka/listener/consumer-protocol.js";
-import { ALL_CODECS } from "../protocols/kafka/protocol/generated/all-codecs.js";
-import { messageOf, versionsOf } from "../protocols/kafka/protocol/messages.js";
-import * as fc from "../support/fast-check.js";
-import { kafkaBatch, kafkaRecord, resealed } from "../support/kafka-records.js";
-import { samples, type Target } from "./target.js";
+} from "../protocols/kafka/listener/consumer-protocol.ts";
+import { ALL_CODECS } from "../protocols/kafka/protocol/generated/all-codecs.ts";
+import { messageOf, versionsOf } from "../protocols/kafka/protocol/messages.ts";
+import * as fc from "../support/fast-check.ts";
+import { kafkaBatch, kafkaRecord, resealed } from "../support/kafka-records.ts";
+import { samples, type Target } from "./target.ts";
 
 const VERSIONS = ALL_CODECS.flatMap((codecs) =>
   versionsOf(codecs.broker).map((apiVersion) => ({ ...codecs, apiVersion })),

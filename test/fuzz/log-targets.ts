@@ -1,25 +1,25 @@
 /** The parsers for the content of logs, which comes from a disk or from another broker. */
 
-import { crc32 } from "../../src/base/algorithms/crc32.js";
-import { nodeId, offset, replicaId, replicaSetId } from "../../src/base/ids.js";
-import { PackedResults } from "../../src/base/queues/packed-results.js";
-import { decodeFrames, frameBytes, writeFrame } from "../../src/base/records/frame-codec.js";
-import { decodeFragments, type Fragment, FragmentTableWriter } from "../../src/core/broker/compaction/fragments.js";
-import { decodeStep, encodeStep } from "../../src/core/broker/compaction/pass-steps.js";
-import { encodeOrigins, readOrigins } from "../../src/core/broker/copies/state/copy-state.js";
-import { ByteReader } from "../../src/core/broker/formats/bytes.js";
-import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../../src/core/broker/formats/job-index.js";
-import { decodeMergedIndex, encodeMergedIndex } from "../../src/core/broker/formats/merged-index.js";
-import * as transactionSteps from "../../src/core/broker/formats/steps-codec.js";
-import { decodeTrimEntry, encodeTrimEntry } from "../../src/core/broker/formats/trim-entry.js";
+import { crc32 } from "../../src/base/algorithms/crc32.ts";
+import { nodeId, offset, replicaId, replicaSetId } from "../../src/base/ids.ts";
+import { PackedResults } from "../../src/base/queues/packed-results.ts";
+import { decodeFrames, frameBytes, writeFrame } from "../../src/base/records/frame-codec.ts";
+import { decodeFragments, type Fragment, FragmentTableWriter } from "../../src/core/broker/compaction/fragments.ts";
+import { decodeStep, encodeStep } from "../../src/core/broker/compaction/pass-steps.ts";
+import { encodeOrigins, readOrigins } from "../../src/core/broker/copies/state/copy-state.ts";
+import { ByteReader } from "../../src/core/broker/formats/bytes.ts";
+import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../../src/core/broker/formats/job-index.ts";
+import { decodeMergedIndex, encodeMergedIndex } from "../../src/core/broker/formats/merged-index.ts";
+import * as transactionSteps from "../../src/core/broker/formats/steps-codec.ts";
+import { decodeTrimEntry, encodeTrimEntry } from "../../src/core/broker/formats/trim-entry.ts";
 import {
   decodeGroupOffsetsEntry,
   encodeGroupOffsetsEntry,
-} from "../../src/core/broker/group-offsets/group-offsets-entry.js";
-import { decodeProducersEntry, encodeProducersEntry } from "../../src/core/broker/producers/producers-entry.js";
-import { decodeCarriedRecords, encodeCarried } from "../../src/core/broker/queues/state/carried-entry.js";
-import * as queueSteps from "../../src/core/broker/queues/state/queue-steps.js";
-import { decodeConfiguration, encodeConfiguration } from "../../src/core/replica/configuration-codec.js";
+} from "../../src/core/broker/group-offsets/group-offsets-entry.ts";
+import { decodeProducersEntry, encodeProducersEntry } from "../../src/core/broker/producers/producers-entry.ts";
+import { decodeCarriedRecords, encodeCarried } from "../../src/core/broker/queues/state/carried-entry.ts";
+import * as queueSteps from "../../src/core/broker/queues/state/queue-steps.ts";
+import { decodeConfiguration, encodeConfiguration } from "../../src/core/replica/configuration-codec.ts";
 import {
   decodeFileHeader,
   encodeFileHeader,
@@ -28,9 +28,9 @@ import {
   PART_BYTES,
   readFrames,
   readGroup,
-} from "../../src/core/storage/journal/journal-codec.js";
-import { frames } from "../support/frames.js";
-import type { Target } from "./target.js";
+} from "../../src/core/storage/journal/journal-codec.ts";
+import { frames } from "../support/frames.ts";
+import type { Target } from "./target.ts";
 
 const someFrames = frames(1, 3, { versions: "mixed" });
 

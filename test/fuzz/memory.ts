@@ -1,6 +1,6 @@
 import v8 from "node:v8";
 import vm from "node:vm";
-import { MalformedError } from "../../src/wire/protobuf/proto-reader.js";
+import { MalformedError } from "../../src/wire/protobuf/proto-reader.ts";
 
 v8.setFlagsFromString("--expose-gc");
 // Keeps the young generation small. Its garbage would otherwise add up to 32 MB to a measurement.

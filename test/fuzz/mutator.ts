@@ -1,5 +1,5 @@
 /** Damages valid messages. The same seed gives the same damage. */
-import { ProtoReader } from "../../src/wire/protobuf/proto-reader.js";
+import { ProtoReader } from "../../src/wire/protobuf/proto-reader.ts";
 
 /** Returns a whole number from 0 to `bound` − 1. */
 export type Draw = (bound: number) => number;

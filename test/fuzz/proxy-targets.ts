@@ -1,9 +1,9 @@
 /** The parser for the headers of load balancers. */
 import assert from "node:assert/strict";
 import { isIP } from "node:net";
-import { parseProxyHeader } from "../../src/wire/proxy/proxy-header.js";
-import { VALID_HEADERS } from "../wire/proxy/headers.js";
-import type { Target } from "./target.js";
+import { parseProxyHeader } from "../../src/wire/proxy/proxy-header.ts";
+import { VALID_HEADERS } from "../wire/proxy/headers.ts";
+import type { Target } from "./target.ts";
 
 export const proxyTargets: readonly Target[] = [
   {

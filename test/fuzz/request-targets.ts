@@ -2,8 +2,8 @@
  * The parser for the headers of a request, which any requester can write. The input has the value of one header on each
  * line.
  */
-import { replyAddressOf, requestHeaders } from "../../src/client/request/request-headers.js";
-import type { Target } from "./target.js";
+import { replyAddressOf, requestHeaders } from "../../src/client/request/request-headers.ts";
+import type { Target } from "./target.ts";
 
 const HEADERS = requestHeaders({ id: "0b5c7e1a", partition: 11, deadlineMs: 1_800_000_000_000 });
 

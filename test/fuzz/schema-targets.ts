@@ -1,6 +1,6 @@
 /** The parsers for schemas. Each input is also compared with a valid schema, in both directions. */
-import { checkCompatibility, type SchemaSource } from "../../src/client/index.js";
-import type { Target } from "./target.js";
+import { checkCompatibility, type SchemaSource } from "../../src/client/index.ts";
+import type { Target } from "./target.ts";
 
 const JSON_SCHEMA = JSON.stringify({
   type: "object",

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { QuireError, type Reason } from "../../src/base/errors.js";
-import { MalformedError } from "../../src/wire/protobuf/proto-reader.js";
-import * as fc from "../support/fast-check.js";
+import { QuireError, type Reason } from "../../src/base/errors.ts";
+import { MalformedError } from "../../src/wire/protobuf/proto-reader.ts";
+import * as fc from "../support/fast-check.ts";
 
 /** A parser under test. */
 export interface Target {

@@ -1,6 +1,6 @@
 /** The parser for the durations of a test cluster's clock. */
-import { durationMs } from "../../src/testing/memory-cluster.js";
-import type { Target } from "./target.js";
+import { durationMs } from "../../src/testing/memory-cluster.ts";
+import type { Target } from "./target.ts";
 
 export const testingTargets: readonly Target[] = [
   {

@@ -9,15 +9,15 @@ await session.post("Profiler.enable");
 await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: true });
 after(() => session.disconnect());
 // V8 counts blocks only in code that it compiles from now on.
-const { drawFrom, mutate, repeated } = await import("./mutator.js");
-const { seeds } = await import("./seeds.js");
-const { attempt } = await import("./target.js");
-const { linearProtocolTargets } = await import("../support/installed/fuzz.js");
-const { filterTargets } = await import("./filter-targets.js");
-const { kafkaTargets } = await import("./kafka-targets.js");
-const { logTargets } = await import("./log-targets.js");
-const { wireTargets } = await import("./wire-targets.js");
-const { GROUP_MAGIC_BYTES, readGroup } = await import("../../src/core/storage/journal/journal-codec.js");
+const { drawFrom, mutate, repeated } = await import("./mutator.ts");
+const { seeds } = await import("./seeds.ts");
+const { attempt } = await import("./target.ts");
+const { linearProtocolTargets } = await import("../support/installed/fuzz.ts");
+const { filterTargets } = await import("./filter-targets.ts");
+const { kafkaTargets } = await import("./kafka-targets.ts");
+const { logTargets } = await import("./log-targets.ts");
+const { wireTargets } = await import("./wire-targets.ts");
+const { GROUP_MAGIC_BYTES, readGroup } = await import("../../src/core/storage/journal/journal-codec.ts");
 
 const INPUT_BYTES = 16_384;
 const INPUTS_PER_SEED = 6;
@@ -27,7 +27,7 @@ const BLOCKS_PER_BYTE_MAX = 40;
 async function blocksSinceLastCall(): Promise<number> {
   const { result } = await session.post("Profiler.takePreciseCoverage");
   const ranges = result
-    .filter(({ url }) => url.includes("/dist/src/"))
+    .filter(({ url }) => url.startsWith(new URL("../../src/", import.meta.url).href))
     .flatMap(({ functions }) => functions.flatMap((each) => each.ranges));
   return ranges.reduce((sum, { count }) => sum + count, 0);
 }

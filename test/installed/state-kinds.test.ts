@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { MetadataSection } from "../../src/core/cluster/metadata/metadata-section.js";
-import { createSections } from "../../src/core/cluster/metadata/metadata-sections.js";
-import { MetadataState } from "../../src/core/cluster/metadata/metadata-state.js";
-import { installedModules, installedSections } from "../../src/installed/state.js";
-import { stateKinds } from "../../src/installed/state-kinds.js";
-import { founding } from "../core/cluster/examples.js";
+import type { MetadataSection } from "../../src/core/cluster/metadata/metadata-section.ts";
+import { createSections } from "../../src/core/cluster/metadata/metadata-sections.ts";
+import { MetadataState } from "../../src/core/cluster/metadata/metadata-state.ts";
+import { installedModules, installedSections } from "../../src/installed/state.ts";
+import { stateKinds } from "../../src/installed/state-kinds.ts";
+import { founding } from "../core/cluster/examples.ts";
 
 type Section = Pick<MetadataSection, "save" | "restore">;
 type Places = Record<"modules" | "fields", readonly string[]>;

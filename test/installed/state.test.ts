@@ -4,12 +4,12 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { decodeSnapshot, encodeSnapshot } from "../../src/core/broker/partition/partition-snapshot.js";
-import { PartitionState } from "../../src/core/broker/partition/partition-state.js";
-import { MetadataState } from "../../src/core/cluster/metadata/metadata-state.js";
-import { SECTION_FIELDS } from "../../src/core/cluster/metadata/section-key.js";
-import { installedModules, installedSections } from "../../src/installed/state.js";
-import { founding } from "../core/cluster/examples.js";
+import { decodeSnapshot, encodeSnapshot } from "../../src/core/broker/partition/partition-snapshot.ts";
+import { PartitionState } from "../../src/core/broker/partition/partition-state.ts";
+import { MetadataState } from "../../src/core/cluster/metadata/metadata-state.ts";
+import { SECTION_FIELDS } from "../../src/core/cluster/metadata/section-key.ts";
+import { installedModules, installedSections } from "../../src/installed/state.ts";
+import { founding } from "../core/cluster/examples.ts";
 
 /** The saved snapshots, without the state of protocols that this build lacks. */
 const lacking = SECTION_FIELDS.filter((field) => !installedSections.some((key) => key.field === field));

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { startJava } from "../support/outside-clients/start-java.js";
-import { sourceOf } from "./installations.js";
-import { startTools } from "./java.js";
-import { javaLogin, PASSWORD } from "./logins.js";
-import { stageTest } from "./stage.js";
+import { startJava } from "../support/outside-clients/start-java.ts";
+import { sourceOf } from "./installations.ts";
+import { startTools } from "./java.ts";
+import { javaLogin, PASSWORD } from "./logins.ts";
+import { stageTest } from "./stage.ts";
 
 stageTest(
   "39 calls of Java's admin client have their effects, and changes are in the audit log",

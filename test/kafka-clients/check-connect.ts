@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { startJava } from "../support/outside-clients/start-java.js";
-import { assertSame } from "./pipeline.js";
-import { commitProgress, GroupProgress } from "./progress.js";
-import { type Stage, stageTest } from "./stage.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { startJava } from "../support/outside-clients/start-java.ts";
+import { assertSame } from "./pipeline.ts";
+import { commitProgress, GroupProgress } from "./progress.ts";
+import { type Stage, stageTest } from "./stage.ts";
 
 const CONVERTER = "org.apache.kafka.connect.storage.StringConverter";
 

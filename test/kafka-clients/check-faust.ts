@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { sourceOf } from "./installations.js";
-import { commitProgress } from "./progress.js";
-import { PARTITIONS, stageTest } from "./stage.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { sourceOf } from "./installations.ts";
+import { commitProgress } from "./progress.ts";
+import { PARTITIONS, stageTest } from "./stage.ts";
 
 stageTest(
   "a worker creates its topics and counts words, and the next one continues with its table and offsets",

@@ -1,9 +1,9 @@
 /** Runs the pipeline, and the tests of franz-go's package kgo that use a cluster. Its other tests need none. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { COMPRESSIONS, type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.js";
-import { type Stage, stageTest } from "./stage.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { COMPRESSIONS, type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.ts";
+import { type Stage, stageTest } from "./stage.ts";
 
 const TESTS_MS_MAX = 480_000;
 

@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "quiremq";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { startJava } from "../support/outside-clients/start-java.js";
-import { CLIENTS } from "./installations.js";
-import { type RunTool, startTools, TOOLS } from "./java.js";
-import { createUser, javaLogin, MECHANISMS, PASSWORD } from "./logins.js";
-import { checkCopy, type Driver, nameOf, runPipeline } from "./pipeline.js";
-import { outputProgress } from "./progress.js";
-import { testRacks } from "./racks.js";
-import { type Stage, stageTest } from "./stage.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { startJava } from "../support/outside-clients/start-java.ts";
+import { CLIENTS } from "./installations.ts";
+import { type RunTool, startTools, TOOLS } from "./java.ts";
+import { createUser, javaLogin, MECHANISMS, PASSWORD } from "./logins.ts";
+import { checkCopy, type Driver, nameOf, runPipeline } from "./pipeline.ts";
+import { outputProgress } from "./progress.ts";
+import { testRacks } from "./racks.ts";
+import { type Stage, stageTest } from "./stage.ts";
 
 const IS_3_9 = CLIENT_FOLDER === CLIENTS["java-3.9"].folder;
 const [ACL_COMMAND, CONFIG_COMMAND] = IS_3_9

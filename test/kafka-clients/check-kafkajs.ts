@@ -1,8 +1,8 @@
 import { fileURLToPath } from "node:url";
-import { type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.js";
-import { stageTest } from "./stage.js";
+import { type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.ts";
+import { stageTest } from "./stage.ts";
 
-const PROGRAM = fileURLToPath(new URL("node/kafkajs-driver.js", import.meta.url));
+const PROGRAM = fileURLToPath(new URL("node/kafkajs-driver.ts", import.meta.url));
 const driver: Driver = (stage, command, task) =>
   stage.start(nameOf(command, task), [process.execPath, PROGRAM, ...driverArguments(command, task)]);
 

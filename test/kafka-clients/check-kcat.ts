@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { text } from "quiremq";
-import { createUser, librdkafkaLogin, MECHANISMS } from "./logins.js";
-import { assertSame, COMPRESSIONS, checkGroup, KEY, storedCompressions, teamOf } from "./pipeline.js";
-import { type Stage, stageTest } from "./stage.js";
+import { createUser, librdkafkaLogin, MECHANISMS } from "./logins.ts";
+import { assertSame, COMPRESSIONS, checkGroup, KEY, storedCompressions, teamOf } from "./pipeline.ts";
+import { type Stage, stageTest } from "./stage.ts";
 
 const start = (stage: Stage, args: string) => stage.start("kcat", ["kcat", "-b", stage.brokers, ...args.split(" ")]);
 

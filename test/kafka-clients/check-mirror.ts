@@ -1,12 +1,12 @@
 /** `quire mirror --source-kafka` with a real Kafka of one node as the source. */
 import assert from "node:assert/strict";
 import kafkajs from "kafkajs";
-import { runQuire } from "../support/run-quire.js";
-import { WAIT_MS_MAX } from "../support/until.js";
-import { type RunTool, startTools } from "./java.js";
-import { COMPRESSIONS } from "./pipeline.js";
-import { type Stage, stageTest } from "./stage.js";
-import { startKafka } from "./start-kafka.js";
+import { runQuire } from "../support/run-quire.ts";
+import { WAIT_MS_MAX } from "../support/until.ts";
+import { type RunTool, startTools } from "./java.ts";
+import { COMPRESSIONS } from "./pipeline.ts";
+import { type Stage, stageTest } from "./stage.ts";
+import { startKafka } from "./start-kafka.ts";
 
 /** Returns the first committed records of Orders, with everything that Kafka's own consumer sees of them. */
 async function consume(tool: RunTool, count: number, flags = "--partition 0 --offset earliest"): Promise<string[]> {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { fetchGroupOffsets } from "../../src/protocols/kafka/tools/wire-client/group-offsets.js";
-import { startTools } from "./java.js";
-import { stageTest } from "./stage.js";
+import { fetchGroupOffsets } from "../../src/protocols/kafka/tools/wire-client/group-offsets.ts";
+import { startTools } from "./java.ts";
+import { stageTest } from "./stage.ts";
 
 stageTest(
   "kafka-consumer-groups.sh shows the offsets, lag and members of Quire's consumer groups and queue groups",

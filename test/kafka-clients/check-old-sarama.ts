@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import type { Program } from "../support/outside-clients/program.js";
-import { createUser, PASSWORD, USER } from "./logins.js";
-import { assertSame, driverArguments, KEY, type Task } from "./pipeline.js";
-import { commitProgress } from "./progress.js";
-import { type Stage, stageTest } from "./stage.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import type { Program } from "../support/outside-clients/program.ts";
+import { createUser, PASSWORD, USER } from "./logins.ts";
+import { assertSame, driverArguments, KEY, type Task } from "./pipeline.ts";
+import { commitProgress } from "./progress.ts";
+import { type Stage, stageTest } from "./stage.ts";
 
 /**
  * Between them, these releases of Kafka use Produce 0 and 2, Fetch 0 to 3, and ListOffsets 0. The empty one leaves

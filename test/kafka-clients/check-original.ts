@@ -1,9 +1,9 @@
 /** The same random requests on Quire and on Kafka. test/support/finder/README.md describes the comparison. */
-import { findDifferences, searchOf } from "../support/finder/find-differences.js";
-import { KAFKA_SETTINGS, QUIRE_FLAGS, USERS } from "./original/settings.js";
-import { kafkaSubject } from "./original/subject.js";
-import { stageTest } from "./stage.js";
-import { startKafka } from "./start-kafka.js";
+import { findDifferences, searchOf } from "../support/finder/find-differences.ts";
+import { KAFKA_SETTINGS, QUIRE_FLAGS, USERS } from "./original/settings.ts";
+import { kafkaSubject } from "./original/subject.ts";
+import { stageTest } from "./stage.ts";
+import { startKafka } from "./start-kafka.ts";
 
 stageTest(
   "Quire answers random requests like Kafka",

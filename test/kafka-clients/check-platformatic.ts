@@ -1,7 +1,7 @@
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { sourceOf } from "./installations.js";
-import { COMPRESSIONS, type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.js";
-import { stageTest } from "./stage.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { sourceOf } from "./installations.ts";
+import { COMPRESSIONS, type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.ts";
+import { stageTest } from "./stage.ts";
 
 const driver: Driver = (stage, command, task) =>
   stage.start(

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { sourceOf } from "./installations.js";
-import { createUser, librdkafkaLogin, MECHANISMS } from "./logins.js";
-import { COMPRESSIONS, type Driver, driverArguments, KEY, nameOf, runPipeline, untilShared } from "./pipeline.js";
-import { testRacks } from "./racks.js";
-import { stageTest } from "./stage.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { sourceOf } from "./installations.ts";
+import { createUser, librdkafkaLogin, MECHANISMS } from "./logins.ts";
+import { COMPRESSIONS, type Driver, driverArguments, KEY, nameOf, runPipeline, untilShared } from "./pipeline.ts";
+import { testRacks } from "./racks.ts";
+import { stageTest } from "./stage.ts";
 
 const driver: Driver = (stage, command, task) =>
   stage.start(nameOf(command, task), ["python3", sourceOf("python/driver.py"), ...driverArguments(command, task)], {

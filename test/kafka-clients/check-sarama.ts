@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { COMPRESSIONS, type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.js";
-import { stageTest } from "./stage.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { COMPRESSIONS, type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.ts";
+import { stageTest } from "./stage.ts";
 
 const driver: Driver = (stage, command, task) =>
   stage.start(nameOf(command, task), [join(CLIENT_FOLDER, "driver"), ...driverArguments(command, task)]);

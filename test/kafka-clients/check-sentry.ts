@@ -1,6 +1,6 @@
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { sourceOf } from "./installations.js";
-import { stageTest } from "./stage.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { sourceOf } from "./installations.ts";
+import { stageTest } from "./stage.ts";
 
 stageTest(
   "all 76 topic definitions of Sentry are accepted, read back unchanged, and give records the timestamps that they ask for",

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { text } from "quiremq";
-import type { Program } from "../support/outside-clients/program.js";
-import { startJava } from "../support/outside-clients/start-java.js";
-import { sourceOf } from "./installations.js";
-import { startTools } from "./java.js";
-import { type Progress, stageTest } from "./stage.js";
+import type { Program } from "../support/outside-clients/program.ts";
+import { startJava } from "../support/outside-clients/start-java.ts";
+import { sourceOf } from "./installations.ts";
+import { startTools } from "./java.ts";
+import { type Progress, stageTest } from "./stage.ts";
 
 const GROUPS = ["implicit", "explicit"];
 const SHARE_GROUPS = "consumer.group.ShareGroupCommand";

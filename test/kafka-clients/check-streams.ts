@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { text } from "quiremq";
-import { startJava } from "../support/outside-clients/start-java.js";
-import { assertSame } from "./pipeline.js";
-import { commitProgress, outputProgress } from "./progress.js";
-import { stageTest } from "./stage.js";
+import { startJava } from "../support/outside-clients/start-java.ts";
+import { assertSame } from "./pipeline.ts";
+import { commitProgress, outputProgress } from "./progress.ts";
+import { stageTest } from "./stage.ts";
 
 const WORDS = ["one", "two", "three", "four", "five", "six", "seven"];
 

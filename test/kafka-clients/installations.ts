@@ -1,6 +1,6 @@
 /** The clients and their pinned versions. */
 import { fileURLToPath } from "node:url";
-import { lacks, run } from "../deploy/artefacts/tools.js";
+import { lacks, run } from "../deploy/artefacts/tools.ts";
 import {
   goDriver,
   type Installation,
@@ -8,11 +8,10 @@ import {
   nodePackages,
   ownDependency,
   pythonPackages,
-} from "../support/outside-clients/installation.js";
+} from "../support/outside-clients/installation.ts";
 
 /** Returns the path of a file of this folder that is not compiled. */
-export const sourceOf = (file: string): string =>
-  fileURLToPath(new URL(`../../../test/kafka-clients/${file}`, import.meta.url));
+export const sourceOf = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
 
 function kafkaJars(version: string): Installation {
   const programs = ["java/Tools.java", "java/WordCount.java"];

@@ -1,7 +1,7 @@
 /** Starts the command line tools of Kafka's jars. */
 import assert from "node:assert/strict";
-import { startJava } from "../support/outside-clients/start-java.js";
-import type { Stage } from "./stage.js";
+import { startJava } from "../support/outside-clients/start-java.ts";
+import type { Stage } from "./stage.ts";
 
 export const TOOLS = "org.apache.kafka.tools";
 

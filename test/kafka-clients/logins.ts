@@ -1,4 +1,4 @@
-import type { Stage } from "./stage.js";
+import type { Stage } from "./stage.ts";
 
 export const MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"];
 export const USER = "billing";

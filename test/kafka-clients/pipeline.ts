@@ -9,14 +9,14 @@
  *   some of the transactions.
  */
 import assert from "node:assert/strict";
-import type { ReceivedRecord } from "../../src/client/index.js";
-import type { ClientCodec } from "../../src/protocols/kafka/protocol/api-codec.js";
-import { FetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
-import { OffsetFetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.js";
-import { KafkaConnection } from "../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
-import type { Program } from "../support/outside-clients/program.js";
-import { commitProgress, GroupProgress, recordProgress } from "./progress.js";
-import { PARTITIONS, type Stage } from "./stage.js";
+import type { ReceivedRecord } from "../../src/client/index.ts";
+import type { ClientCodec } from "../../src/protocols/kafka/protocol/api-codec.ts";
+import { FetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
+import { OffsetFetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.ts";
+import { KafkaConnection } from "../../src/protocols/kafka/tools/wire-client/kafka-connection.ts";
+import type { Program } from "../support/outside-clients/program.ts";
+import { commitProgress, GroupProgress, recordProgress } from "./progress.ts";
+import { PARTITIONS, type Stage } from "./stage.ts";
 
 export interface Task {
   readonly brokers: string;

@@ -1,7 +1,7 @@
 /** The ways to see how far a client has come in a topic. */
 import assert from "node:assert/strict";
-import { fetchGroupOffsets } from "../../src/protocols/kafka/tools/wire-client/group-offsets.js";
-import type { Progress, Stage } from "./stage.js";
+import { fetchGroupOffsets } from "../../src/protocols/kafka/tools/wire-client/group-offsets.ts";
+import type { Progress, Stage } from "./stage.ts";
 
 /** A partition and an offset, which further numbers may follow. */
 export type Place = readonly number[];

@@ -1,11 +1,11 @@
 /** A consumer with `client.rack` reads from the broker in its rack, as the brokers' metrics show. */
 import assert from "node:assert/strict";
 import { text } from "quiremq";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import type { Program } from "../support/outside-clients/program.js";
-import { rackBytesAt } from "../support/rack-bytes-at.js";
-import { commitProgress, GroupProgress } from "./progress.js";
-import { PARTITIONS, type Stage, stageTest } from "./stage.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import type { Program } from "../support/outside-clients/program.ts";
+import { rackBytesAt } from "../support/rack-bytes-at.ts";
+import { commitProgress, GroupProgress } from "./progress.ts";
+import { PARTITIONS, type Stage, stageTest } from "./stage.ts";
 
 const [TOPIC, GROUP] = ["Input", "Near"];
 const httpAddresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);

@@ -1,6 +1,6 @@
 /** The command `npm run suite kafka`. The README of this folder describes it. */
-import { runSuites } from "../support/outside-clients/run-suites.js";
-import { CLIENTS } from "./installations.js";
+import { runSuites } from "../support/outside-clients/run-suites.ts";
+import { CLIENTS } from "./installations.ts";
 
 await runSuites("Kafka", import.meta.url, {
   "java-3.9": [CLIENTS["java-3.9"], "java"],

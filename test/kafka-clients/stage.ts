@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type ReceivedRecord, text } from "quiremq";
-import { systemClock } from "../../src/base/system-ports.js";
-import { KafkaCluster } from "../../src/protocols/kafka/tools/wire-client/kafka-cluster.js";
-import { ClientStage, stageTests } from "../support/outside-clients/client-stage.js";
-import { WAIT_MS_MAX } from "../support/until.js";
-import type { SecuredCluster } from "../support/with-secured-cluster.js";
+import { systemClock } from "../../src/base/system-ports.ts";
+import { KafkaCluster } from "../../src/protocols/kafka/tools/wire-client/kafka-cluster.ts";
+import { ClientStage, stageTests } from "../support/outside-clients/client-stage.ts";
+import { WAIT_MS_MAX } from "../support/until.ts";
+import type { SecuredCluster } from "../support/with-secured-cluster.ts";
 
 export const PARTITIONS = [0, 1, 2];
 

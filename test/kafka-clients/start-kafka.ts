@@ -1,8 +1,8 @@
 /** The real Kafka: the source of a mirror, and the original of the comparison. */
 import { join } from "node:path";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { startJava } from "../support/outside-clients/start-java.js";
-import type { Stage } from "./stage.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { startJava } from "../support/outside-clients/start-java.ts";
+import type { Stage } from "./stage.ts";
 
 export interface KafkaAddresses {
   /** By node id, from 1. Clients without a login may do everything. */

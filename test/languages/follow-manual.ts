@@ -10,14 +10,14 @@ import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import { after, before, type TestContext, test } from "node:test";
 import { stripVTControlCharacters } from "node:util";
-import { holderFiles } from "../../src/cli/certs/certificate-folder.js";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { protoRoot } from "../support/load-proto.js";
-import { TcpProxy } from "../support/tcp-proxy.js";
-import { withSecuredCluster } from "../support/with-secured-cluster.js";
-import { methodExamples } from "../system/method-examples.js";
-import { TestCluster } from "../system/test-cluster.js";
+import { holderFiles } from "../../src/cli/certs/certificate-folder.ts";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { protoRoot } from "../support/load-proto.ts";
+import { TcpProxy } from "../support/tcp-proxy.ts";
+import { withSecuredCluster } from "../support/with-secured-cluster.ts";
+import { methodExamples } from "../system/method-examples.ts";
+import { TestCluster } from "../system/test-cluster.ts";
 
 const GRPCURL = "github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4";
 const COMMAND_MS_MAX = 600_000;
@@ -200,7 +200,7 @@ test("a Python and a Go service work beside a TypeScript one, twice", {
   if ((await run(context, `${install} && ${build}`, folder)) === undefined) return;
   // The shop stays in the clone, where it finds the package. It is killed before `run` would take a hang for a slow
   // download.
-  const command = `QUIRE_BROKERS=${cluster.addresses.join(",")} ${shop.replace("node dist", `timeout 120 node ${resolve("dist")}`)}`;
+  const command = `QUIRE_BROKERS=${cluster.addresses.join(",")} ${shop.replace("node examples", `timeout 120 node ${resolve("examples")}`)}`;
   const story = [
     "TypeScript: ordered a teapot",
     "Python:     40 euros look fine",

@@ -4,12 +4,12 @@ import { writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import type { IClientOptions } from "mqtt";
-import { splitAddress } from "../../src/base/address.js";
-import { DEFAULT_MQTT_TOPIC } from "../../src/protocols/mqtt/model/mapping.js";
-import type { ClientStage } from "../support/outside-clients/client-stage.js";
-import { Device } from "./device.js";
-import { startMosquitto } from "./mosquitto.js";
-import { balancer, type MqttStage, stageTest } from "./mqtt-stage.js";
+import { splitAddress } from "../../src/base/address.ts";
+import { DEFAULT_MQTT_TOPIC } from "../../src/protocols/mqtt/model/mapping.ts";
+import type { ClientStage } from "../support/outside-clients/client-stage.ts";
+import { Device } from "./device.ts";
+import { startMosquitto } from "./mosquitto.ts";
+import { balancer, type MqttStage, stageTest } from "./mqtt-stage.ts";
 
 /** One round with all brokers, and one without each. */
 const ROUNDS = 4;

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { holderFiles } from "../../src/cli/certs/certificate-folder.js";
-import { runQuire } from "../support/with-secured-cluster.js";
-import { applicationTests, type Site } from "./application.js";
-import { Device } from "./device.js";
-import { startMosquitto } from "./mosquitto.js";
-import { stageTest } from "./mqtt-stage.js";
-import { sourceOf } from "./source-of.js";
+import { holderFiles } from "../../src/cli/certs/certificate-folder.ts";
+import { runQuire } from "../support/with-secured-cluster.ts";
+import { applicationTests, type Site } from "./application.ts";
+import { Device } from "./device.ts";
+import { startMosquitto } from "./mosquitto.ts";
+import { stageTest } from "./mqtt-stage.ts";
+import { sourceOf } from "./source-of.ts";
 
 const STATE = "$SYS/broker/connection/";
 const SEND_INTERVAL_MS = 50;

@@ -1,6 +1,6 @@
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { applicationTests } from "./application.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { applicationTests } from "./application.ts";
 
 /** The values below `$SYS/broker` that the manual promises, and that are numbers. */
 const STATISTICS = [

@@ -1,9 +1,9 @@
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { applicationTests } from "./application.js";
-import type { Device } from "./device.js";
-import { sourceOf } from "./source-of.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { applicationTests } from "./application.ts";
+import type { Device } from "./device.ts";
+import { sourceOf } from "./source-of.ts";
 
 const SENSORS = 200;
 

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { survivalTest } from "./survive.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { survivalTest } from "./survive.ts";
 
 /** Only the debug output reports acknowledgements. */
 function translate(line: string): string[] {

@@ -1,8 +1,8 @@
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import type { Program } from "../support/outside-clients/program.js";
-import { applicationTests, type Site } from "./application.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import type { Program } from "../support/outside-clients/program.ts";
+import { applicationTests, type Site } from "./application.ts";
 
 const NODE_RED = join(CLIENT_FOLDER, "node_modules", "node-red");
 

@@ -1,17 +1,17 @@
 /** Compares Quire with Mosquitto, and with the MQTT plugin of RabbitMQ. */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { findDifferences, searchOf } from "../support/finder/find-differences.js";
-import { runQuire } from "../support/with-secured-cluster.js";
-import { startMosquitto } from "./mosquitto.js";
-import { type MqttStage, stageTest } from "./mqtt-stage.js";
-import { mosquittoSubject } from "./original/mosquitto-subject.js";
-import { ANONYMOUS_USER, PROFILES, type Profile } from "./original/profiles.js";
+import { findDifferences, searchOf } from "../support/finder/find-differences.ts";
+import { runQuire } from "../support/with-secured-cluster.ts";
+import { startMosquitto } from "./mosquitto.ts";
+import { type MqttStage, stageTest } from "./mqtt-stage.ts";
+import { mosquittoSubject } from "./original/mosquitto-subject.ts";
+import { ANONYMOUS_USER, PROFILES, type Profile } from "./original/profiles.ts";
 
 const CONCURRENCY = 16;
 
 /** The file is looked up, because it is removed together with any protocol. */
-const CROSSING = new URL("../protocols/together/original/crossing-program.js", import.meta.url);
+const CROSSING = new URL("../protocols/together/original/crossing-program.ts", import.meta.url);
 if (existsSync(CROSSING)) await import(CROSSING.href);
 
 for (const profile of PROFILES) {

@@ -1,6 +1,6 @@
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { sourceOf } from "./source-of.js";
-import { survivalTest } from "./survive.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { sourceOf } from "./source-of.ts";
+import { survivalTest } from "./survive.ts";
 
 survivalTest((stage, title, args) =>
   stage.start(title, ["python3", "-u", "-B", sourceOf("python/paho_driver.py"), ...args], {

@@ -1,10 +1,10 @@
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
-import { applicationTests } from "./application.js";
-import type { Device } from "./device.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
+import { applicationTests } from "./application.ts";
+import type { Device } from "./device.ts";
 
-const PROGRAM = fileURLToPath(new URL("node/sparkplug-driver.js", import.meta.url));
+const PROGRAM = fileURLToPath(new URL("node/sparkplug-driver.ts", import.meta.url));
 const codec = createRequire(`${CLIENT_FOLDER}/`)("sparkplug-payload").get("spBv1.0");
 
 const command = (value: string): Buffer =>

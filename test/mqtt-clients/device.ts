@@ -1,5 +1,5 @@
 import { connect, type IClientOptions, type IClientPublishOptions, type MqttClient } from "mqtt";
-import type { ClientStage } from "../support/outside-clients/client-stage.js";
+import type { ClientStage } from "../support/outside-clients/client-stage.ts";
 
 interface Received {
   readonly topic: string;

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Program } from "../support/outside-clients/program.js";
+import type { Program } from "../support/outside-clients/program.ts";
 
 const UNACKNOWLEDGED_MAX = 8;
 

@@ -4,10 +4,10 @@ import { mkdtempSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { userInfo } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import type { ClientStage } from "../support/outside-clients/client-stage.js";
-import { condaPackage, type Installation } from "../support/outside-clients/installation.js";
-import type { Program } from "../support/outside-clients/program.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import type { ClientStage } from "../support/outside-clients/client-stage.ts";
+import { condaPackage, type Installation } from "../support/outside-clients/installation.ts";
+import type { Program } from "../support/outside-clients/program.ts";
 
 export const MOSQUITTO = condaPackage("mosquitto", "2.0.20");
 

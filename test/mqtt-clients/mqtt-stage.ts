@@ -1,6 +1,6 @@
-import { splitAddress } from "../../src/base/address.js";
-import { ClientStage, stageTests } from "../support/outside-clients/client-stage.js";
-import { TcpProxy } from "../support/tcp-proxy.js";
+import { splitAddress } from "../../src/base/address.ts";
+import { ClientStage, stageTests } from "../support/outside-clients/client-stage.ts";
+import { TcpProxy } from "../support/tcp-proxy.ts";
 
 export interface MqttStage extends ClientStage {
   /** The addresses of the MQTT listeners. */

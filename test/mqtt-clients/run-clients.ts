@@ -6,10 +6,10 @@ import {
   nodePackages,
   ownDependency,
   pythonPackages,
-} from "../support/outside-clients/installation.js";
-import { runSuites } from "../support/outside-clients/run-suites.js";
-import { MOSQUITTO, withMosquitto } from "./mosquitto.js";
-import { sourceOf } from "./source-of.js";
+} from "../support/outside-clients/installation.ts";
+import { runSuites } from "../support/outside-clients/run-suites.ts";
+import { MOSQUITTO, withMosquitto } from "./mosquitto.ts";
+import { sourceOf } from "./source-of.ts";
 
 const HOME_ASSISTANT = "2026.12.4";
 

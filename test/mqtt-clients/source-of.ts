@@ -1,5 +1,4 @@
 import { fileURLToPath } from "node:url";
 
 /** Returns the path of a file of this folder that is not compiled. */
-export const sourceOf = (file: string): string =>
-  fileURLToPath(new URL(`../../../test/mqtt-clients/${file}`, import.meta.url));
+export const sourceOf = (file: string): string => fileURLToPath(new URL(file, import.meta.url));

@@ -1,10 +1,10 @@
 /** The scenario of all clients. The README of this folder describes it. */
-import { splitAddress } from "../../src/base/address.js";
-import { DEFAULT_MQTT_TOPIC } from "../../src/protocols/mqtt/model/mapping.js";
-import type { ClientStage } from "../support/outside-clients/client-stage.js";
-import type { Program } from "../support/outside-clients/program.js";
-import { Ledger, type Role } from "./ledger.js";
-import { balancer, stageTest } from "./mqtt-stage.js";
+import { splitAddress } from "../../src/base/address.ts";
+import { DEFAULT_MQTT_TOPIC } from "../../src/protocols/mqtt/model/mapping.ts";
+import type { ClientStage } from "../support/outside-clients/client-stage.ts";
+import type { Program } from "../support/outside-clients/program.ts";
+import { Ledger, type Role } from "./ledger.ts";
+import { balancer, stageTest } from "./mqtt-stage.ts";
 
 const MESSAGES_PER_STEP = 30;
 const SEND_INTERVAL_MS = 10;

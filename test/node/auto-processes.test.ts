@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { storeProcesses } from "../../src/node/auto-processes.js";
-import { resolve } from "../../src/node/settings.js";
-import { checkCores } from "../../src/tools/doctor/check-settings.js";
-import { configOn, newFolder, sizeOf } from "./config-on.js";
+import { storeProcesses } from "../../src/node/auto-processes.ts";
+import { resolve } from "../../src/node/settings.ts";
+import { checkCores } from "../../src/tools/doctor/check-settings.ts";
+import { configOn, newFolder, sizeOf } from "./config-on.ts";
 
 test("the first start stores its number, which then holds on a smaller or larger machine", async (context) => {
   const dataFolder = newFolder(context);

@@ -4,13 +4,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { credentials } from "@grpc/grpc-js";
-import { noOpMetrics, silentLogger } from "../../src/base/ports.js";
-import { type RunningBroker, startBroker } from "../../src/node/broker.js";
-import { resolve } from "../../src/node/settings.js";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { type CertificateFiles, makeCertificates } from "../support/certificates.js";
-import { refusal } from "../support/refusals.js";
-import { Stubs, until } from "../support/stubs.js";
+import { noOpMetrics, silentLogger } from "../../src/base/ports.ts";
+import { type RunningBroker, startBroker } from "../../src/node/broker.ts";
+import { resolve } from "../../src/node/settings.ts";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { type CertificateFiles, makeCertificates } from "../support/certificates.ts";
+import { refusal } from "../support/refusals.ts";
+import { Stubs, until } from "../support/stubs.ts";
 
 test("over real TLS, a certificate logs in only while its user exists, and each wrong one is refused with its reason", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-test-"));

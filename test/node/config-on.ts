@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { MIB } from "../../src/base/limits.js";
-import { autoProcesses } from "../../src/node/auto-processes.js";
-import { resolve } from "../../src/node/settings.js";
+import { MIB } from "../../src/base/limits.ts";
+import { autoProcesses } from "../../src/node/auto-processes.ts";
+import { resolve } from "../../src/node/settings.ts";
 
 export const sizeOf = (cores: number) => ({ cores, memoryBytes: 65_536 * MIB });
 

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { test } from "node:test";
-import { startBroker } from "../../src/node/broker.js";
-import { kafkaConfig } from "../../src/protocols/kafka/model/kafka-settings.js";
-import { brokerConfigs, hostOf } from "../../src/testing/broker-configs.js";
-import { MemoryDisk } from "../../src/testing/disk/memory-disk.js";
-import { bindServer, GrpcServer } from "../../src/wire/server/grpc-server.js";
-import { TestNetwork } from "../simulation/network/test-network.js";
-import { MemoryMetrics } from "../support/memory-metrics.js";
-import { until } from "../support/until.js";
+import { startBroker } from "../../src/node/broker.ts";
+import { kafkaConfig } from "../../src/protocols/kafka/model/kafka-settings.ts";
+import { brokerConfigs, hostOf } from "../../src/testing/broker-configs.ts";
+import { MemoryDisk } from "../../src/testing/disk/memory-disk.ts";
+import { bindServer, GrpcServer } from "../../src/wire/server/grpc-server.ts";
+import { TestNetwork } from "../simulation/network/test-network.ts";
+import { MemoryMetrics } from "../support/memory-metrics.ts";
+import { until } from "../support/until.ts";
 
 test("a broker counts open and closed connections by protocol, and keeps the older metrics of Kafka", async () => {
   const net = new TestNetwork();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { coreTimingOf } from "../../src/node/core-timing.js";
-import { resolve } from "../../src/node/settings.js";
+import { coreTimingOf } from "../../src/node/core-timing.ts";
+import { resolve } from "../../src/node/settings.ts";
 
 /** Returns the idle times before a replica set sleeps: after one request, and after many. */
 function idleMsWith(flags: Readonly<Record<string, string>>): number[] {

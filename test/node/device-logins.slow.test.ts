@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { credentials } from "@grpc/grpc-js";
-import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
-import { refusal } from "../support/refusals.js";
-import { Stubs } from "../support/stubs.js";
-import { foreign, ours } from "../wire/tls/tls-fixture.js";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.ts";
+import { refusal } from "../support/refusals.ts";
+import { Stubs } from "../support/stubs.ts";
+import { foreign, ours } from "../wire/tls/tls-fixture.ts";
 
 test("a device has only the role of its fleet, also in forwarded calls, until it is locked out", async (context) => {
   await using cluster = await InProcessCluster.start({

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../src/base/errors.js";
-import { startBroker } from "../../src/node/broker.js";
-import { systemPorts } from "../../src/node/broker-ports.js";
-import { explainDiskFailure } from "../../src/node/disk-failure.js";
-import { resolve } from "../../src/node/settings.js";
-import { FaultyFiles, type Operation } from "../support/faulty-files.js";
-import { MemoryStore } from "../support/memory-store.js";
+import { QuireError } from "../../src/base/errors.ts";
+import { startBroker } from "../../src/node/broker.ts";
+import { systemPorts } from "../../src/node/broker-ports.ts";
+import { explainDiskFailure } from "../../src/node/disk-failure.ts";
+import { resolve } from "../../src/node/settings.ts";
+import { FaultyFiles, type Operation } from "../support/faulty-files.ts";
+import { MemoryStore } from "../support/memory-store.ts";
 
 const WRITES: readonly Operation[] = ["write", "sync", "truncate", "make-folder", "rename", "sync-folder"];
 const EXPECTED = {

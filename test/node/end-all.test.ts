@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { endAll } from "../../src/node/end-all.js";
+import { endAll } from "../../src/node/end-all.ts";
 
 test("a step that fails does not prevent the next steps, and the first error is thrown", async () => {
   const ended: string[] = [];

@@ -3,16 +3,16 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { type TestContext, test } from "node:test";
-import { silentLogger } from "../../src/base/ports.js";
-import { connect, type Quire } from "../../src/client/index.js";
-import { nodeFiles } from "../../src/core/storage/disk/node-files.js";
-import { TimeFile } from "../../src/core/storage/time-file.js";
-import { startBroker } from "../../src/node/broker.js";
-import { type BrokerPorts, systemPorts } from "../../src/node/broker-ports.js";
-import { folderMark, notePlace } from "../../src/node/folder-place.js";
-import { resolve } from "../../src/node/settings.js";
-import { MemoryTierStore } from "../support/memory-tier-store.js";
-import { until } from "../support/until.js";
+import { silentLogger } from "../../src/base/ports.ts";
+import { connect, type Quire } from "../../src/client/index.ts";
+import { nodeFiles } from "../../src/core/storage/disk/node-files.ts";
+import { TimeFile } from "../../src/core/storage/time-file.ts";
+import { startBroker } from "../../src/node/broker.ts";
+import { type BrokerPorts, systemPorts } from "../../src/node/broker-ports.ts";
+import { folderMark, notePlace } from "../../src/node/folder-place.ts";
+import { resolve } from "../../src/node/settings.ts";
+import { MemoryTierStore } from "../support/memory-tier-store.ts";
+import { until } from "../support/until.ts";
 
 function newFolder(t: TestContext): string {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "quire-test-"));

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId, replicaId } from "../../src/base/ids.js";
-import { successorOf, transferToBest } from "../../src/node/hand-over.js";
-import { FakeView } from "../support/fake-view.js";
+import { nodeId, replicaId } from "../../src/base/ids.ts";
+import { successorOf, transferToBest } from "../../src/node/hand-over.ts";
+import { FakeView } from "../support/fake-view.ts";
 
 test("a broker that stops hands its leadership to its own machine only if no other voter is connected", () => {
   const view = new FakeView(1);

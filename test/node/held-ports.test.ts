@@ -4,10 +4,10 @@ import { Server } from "node:net";
 import os from "node:os";
 import path from "node:path";
 import { type TestContext, test } from "node:test";
-import { freeAddress } from "../../src/node/addresses.js";
-import { startBroker } from "../../src/node/broker.js";
-import { type BrokerPorts, systemPorts } from "../../src/node/broker-ports.js";
-import { resolve } from "../../src/node/settings.js";
+import { freeAddress } from "../../src/node/addresses.ts";
+import { startBroker } from "../../src/node/broker.ts";
+import { type BrokerPorts, systemPorts } from "../../src/node/broker-ports.ts";
+import { resolve } from "../../src/node/settings.ts";
 
 /**
  * Starts and stops a broker whose ports are 0. `meanwhile` runs after it has chosen its addresses, and before it

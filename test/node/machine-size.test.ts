@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MIB } from "../../src/base/limits.js";
-import { coreLimit, fittingProcesses } from "../../src/node/machine-size.js";
+import { MIB } from "../../src/base/limits.ts";
+import { coreLimit, fittingProcesses } from "../../src/node/machine-size.ts";
 
 const GIB = 1024 * MIB;
 const limitOf = (groups: string, files: Readonly<Record<string, string>>): number =>

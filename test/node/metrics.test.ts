@@ -3,11 +3,11 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { type TestContext, test } from "node:test";
-import { startBroker } from "../../src/node/broker.js";
-import { systemPorts } from "../../src/node/broker-ports.js";
-import { resolve } from "../../src/node/settings.js";
-import { MemoryMetrics } from "../support/memory-metrics.js";
-import { Stubs, until } from "../support/stubs.js";
+import { startBroker } from "../../src/node/broker.ts";
+import { systemPorts } from "../../src/node/broker-ports.ts";
+import { resolve } from "../../src/node/settings.ts";
+import { MemoryMetrics } from "../support/memory-metrics.ts";
+import { Stubs, until } from "../support/stubs.ts";
 
 /** Starts the only broker of a cluster. */
 async function start(t: TestContext, ports = systemPorts) {

@@ -3,11 +3,11 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { after, before, test } from "node:test";
-import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
-import { type RunningBroker, startBroker } from "../../src/node/broker.js";
-import { resolve } from "../../src/node/settings.js";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { WAIT_MS_MAX } from "../support/until.js";
+import { untilClusterComplete } from "../../src/cli/status/until-complete.ts";
+import { type RunningBroker, startBroker } from "../../src/node/broker.ts";
+import { resolve } from "../../src/node/settings.ts";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { WAIT_MS_MAX } from "../support/until.ts";
 
 /**
  * Brokers in this process whose peer addresses change. Each start uses the addresses of that moment as its

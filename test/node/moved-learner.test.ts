@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type RunningBroker, startBroker } from "../../src/node/broker.js";
-import { resolve } from "../../src/node/settings.js";
-import { hostOf } from "../../src/testing/broker-configs.js";
-import { MemoryDisk } from "../../src/testing/disk/memory-disk.js";
-import type { SimProcess } from "../../src/testing/kernel/sim-process.js";
-import { SimNetwork } from "../../src/testing/network/sim-network.js";
-import { TestMachine } from "../../src/testing/test-machine.js";
-import { TestTimeline } from "../../src/testing/test-timeline.js";
+import { type RunningBroker, startBroker } from "../../src/node/broker.ts";
+import { resolve } from "../../src/node/settings.ts";
+import { hostOf } from "../../src/testing/broker-configs.ts";
+import { MemoryDisk } from "../../src/testing/disk/memory-disk.ts";
+import type { SimProcess } from "../../src/testing/kernel/sim-process.ts";
+import { SimNetwork } from "../../src/testing/network/sim-network.ts";
+import { TestMachine } from "../../src/testing/test-machine.ts";
+import { TestTimeline } from "../../src/testing/test-timeline.ts";
 
 /** Brokers in memory. 1 to 3 are founders, and 4 joins through 1. */
 class MovingCluster {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ProbeAnswer } from "../../src/core/cluster/formation/formation-types.js";
-import { registerElsewhere } from "../../src/node/other-brokers.js";
-import { broker, rid } from "../core/cluster/examples.js";
+import type { ProbeAnswer } from "../../src/core/cluster/formation/formation-types.ts";
+import { registerElsewhere } from "../../src/node/other-brokers.ts";
+import { broker, rid } from "../core/cluster/examples.ts";
 
 test("a broker does not register with another cluster that has taken the address of a former broker", async () => {
   const registeredAt: string[] = [];

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { silentLogger } from "../../src/base/ports.js";
-import { MetadataMachine } from "../../src/core/cluster/metadata/metadata-machine.js";
-import { raiseDataFormat } from "../../src/node/raise-data-format.js";
-import { founding } from "../core/cluster/examples.js";
+import { silentLogger } from "../../src/base/ports.ts";
+import { MetadataMachine } from "../../src/core/cluster/metadata/metadata-machine.ts";
+import { raiseDataFormat } from "../../src/node/raise-data-format.ts";
+import { founding } from "../core/cluster/examples.ts";
 
 test("the data folder gets format 2 when the cluster reaches feature level 2, and again after a failure", async () => {
   const metadata = new MetadataMachine(founding(1, 2, 3));

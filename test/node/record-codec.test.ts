@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { limits, MIB } from "../../src/base/limits.js";
-import { recordCodec } from "../../src/node/record-codec.js";
-import { batchOf } from "../support/batches.js";
+import { limits, MIB } from "../../src/base/limits.ts";
+import { recordCodec } from "../../src/node/record-codec.ts";
+import { batchOf } from "../support/batches.ts";
 
 test("a large body is laid out with a pause after each slice", async () => {
   const { body } = batchOf(new Array(8).fill("x".repeat(MIB / 2)));

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../src/base/errors.js";
-import { silentLogger } from "../../src/base/ports.js";
-import { type BrokerRun, ReopeningBroker, type RunOptions } from "../../src/node/reopening-broker.js";
-import { BrokerMetrics } from "../../src/server/observe/broker-metrics.js";
-import { FakeClock, settle } from "../support/fake-clock.js";
+import { QuireError } from "../../src/base/errors.ts";
+import { silentLogger } from "../../src/base/ports.ts";
+import { type BrokerRun, ReopeningBroker, type RunOptions } from "../../src/node/reopening-broker.ts";
+import { BrokerMetrics } from "../../src/server/observe/broker-metrics.ts";
+import { FakeClock, settle } from "../support/fake-clock.ts";
 
 /** A broker whose runs consist of one gauge, which reports the number of the run. */
 async function setUp() {

@@ -3,14 +3,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
-import type { ProtocolSettings } from "../../src/base/settings/protocol-settings.js";
-import { holdProcess } from "../../src/base/system-ports.js";
-import { startBroker } from "../../src/node/broker.js";
-import type { Host, Protocol } from "../../src/protocols/protocol.js";
-import { resolveSettings } from "../../src/server/config/resolve.js";
-import { settingTable } from "../../src/server/config/settings.js";
-import { until } from "../support/until.js";
+import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.ts";
+import type { ProtocolSettings } from "../../src/base/settings/protocol-settings.ts";
+import { holdProcess } from "../../src/base/system-ports.ts";
+import { startBroker } from "../../src/node/broker.ts";
+import type { Host, Protocol } from "../../src/protocols/protocol.ts";
+import { resolveSettings } from "../../src/server/config/resolve.ts";
+import { settingTable } from "../../src/server/config/settings.ts";
+import { until } from "../support/until.ts";
 
 const pigeonSettings: ProtocolSettings = {
   ...{

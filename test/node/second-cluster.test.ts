@@ -3,13 +3,13 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { nodeId } from "../../src/base/ids.js";
-import { type Logger, silentLogger } from "../../src/base/ports.js";
-import { nodeFiles } from "../../src/core/storage/disk/node-files.js";
-import { writeIdentity } from "../../src/core/storage/identity.js";
-import { startBroker } from "../../src/node/broker.js";
-import { resolve } from "../../src/node/settings.js";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
+import { nodeId } from "../../src/base/ids.ts";
+import { type Logger, silentLogger } from "../../src/base/ports.ts";
+import { nodeFiles } from "../../src/core/storage/disk/node-files.ts";
+import { writeIdentity } from "../../src/core/storage/identity.ts";
+import { startBroker } from "../../src/node/broker.ts";
+import { resolve } from "../../src/node/settings.ts";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
 
 test("an emptied first broker creates no cluster while a further broker of its machine belongs to one", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-machine-"));

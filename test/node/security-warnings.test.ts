@@ -3,13 +3,13 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
-import { startBroker } from "../../src/node/broker.js";
-import { resolve } from "../../src/node/settings.js";
-import { makeCertificates } from "../support/certificates.js";
-import { MemoryMetrics } from "../support/memory-metrics.js";
-import { recordingLogger } from "../support/recording-logger.js";
-import { ReusedQuire } from "../support/reused-quire.js";
-import { until } from "../support/until.js";
+import { startBroker } from "../../src/node/broker.ts";
+import { resolve } from "../../src/node/settings.ts";
+import { makeCertificates } from "../support/certificates.ts";
+import { MemoryMetrics } from "../support/memory-metrics.ts";
+import { recordingLogger } from "../support/recording-logger.ts";
+import { ReusedQuire } from "../support/reused-quire.ts";
+import { until } from "../support/until.ts";
 
 const DAY_MS = 86_400_000;
 

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { systemClock } from "../../src/base/system-ports.js";
-import { TrafficCounters } from "../../src/core/broker/partition/partition-traffic.js";
-import type { GroupReport } from "../../src/core/links/broker-report.js";
-import { installedMetrics } from "../../src/installed/metrics.js";
-import { addStatisticsGauges } from "../../src/node/statistics-gauges.js";
-import type { MeasuredKafkaLags } from "../../src/protocols/kafka/service/kafka-group-lags.js";
-import { addKafkaLagGauges } from "../../src/protocols/kafka/service/kafka-lag-gauges.js";
-import { BrokerMetrics } from "../../src/server/observe/broker-metrics.js";
-import type { PartitionLag } from "../../src/server/statistics/group-lags.js";
-import { FakeView } from "../support/fake-view.js";
+import { systemClock } from "../../src/base/system-ports.ts";
+import { TrafficCounters } from "../../src/core/broker/partition/partition-traffic.ts";
+import type { GroupReport } from "../../src/core/links/broker-report.ts";
+import { installedMetrics } from "../../src/installed/metrics.ts";
+import { addStatisticsGauges } from "../../src/node/statistics-gauges.ts";
+import type { MeasuredKafkaLags } from "../../src/protocols/kafka/service/kafka-group-lags.ts";
+import { addKafkaLagGauges } from "../../src/protocols/kafka/service/kafka-lag-gauges.ts";
+import { BrokerMetrics } from "../../src/server/observe/broker-metrics.ts";
+import type { PartitionLag } from "../../src/server/statistics/group-lags.ts";
+import { FakeView } from "../support/fake-view.ts";
 
 type Measured = {
   readonly kafkaLags?: MeasuredKafkaLags;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { QuireError } from "../../src/base/errors.js";
-import { startBroker } from "../../src/node/broker.js";
-import { resolve } from "../../src/node/settings.js";
-import { explainUnusable } from "../../src/node/unusable-folder.js";
+import { QuireError } from "../../src/base/errors.ts";
+import { startBroker } from "../../src/node/broker.ts";
+import { resolve } from "../../src/node/settings.ts";
+import { explainUnusable } from "../../src/node/unusable-folder.ts";
 
 test("a data folder without access is reported as a wrong setting, with the remedy", async () => {
   const flags = { "data-folder": fileURLToPath(import.meta.url), listen: "127.0.0.1:0", "peer-listen": "127.0.0.1:0" };

@@ -1,9 +1,9 @@
 /** Wrappers for the test helpers of releases. The modules that `released-project.ts` writes import them. */
 import assert from "node:assert/strict";
-import type { connectWith, systemClientPorts } from "../../src/client/connect.js";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import type { ClusterOptions } from "../support/in-process-cluster.js";
-import { TurnClock } from "../support/turn-clock.js";
+import type { connectWith, systemClientPorts } from "../../src/client/connect.ts";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import type { ClusterOptions } from "../support/in-process-cluster.ts";
+import { TurnClock } from "../support/turn-clock.ts";
 
 interface InstalledClient {
   readonly connectWith: typeof connectWith;
@@ -63,7 +63,7 @@ export function inProcessClusters(processes: Starter): Starter {
     async start(options = {}) {
       const { brokers = 3, amqp, mqtt, rocketmq, remoting, flags = [] } = options;
       if (!remoting && (brokers === 1 || !(amqp || mqtt || rocketmq))) return await processes.start(options);
-      const { InProcessCluster, STEADY_LEADERS } = await import("../support/in-process-cluster.js");
+      const { InProcessCluster, STEADY_LEADERS } = await import("../support/in-process-cluster.ts");
       const compatibility = ["--compatibility", process.env["QUIRE_COMPATIBILITY"] ?? ""];
       return await InProcessCluster.start({ ...options, flags: [...compatibility, ...STEADY_LEADERS, ...flags] });
     },

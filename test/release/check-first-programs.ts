@@ -6,8 +6,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { freePortBase } from "../support/dev-ports.js";
-import { temporaryFolder } from "../support/direct-files.js";
+import { freePortBase } from "../support/dev-ports.ts";
+import { temporaryFolder } from "../support/direct-files.ts";
 
 const { installations, python } = JSON.parse(process.argv[2] ?? "") as {
   /** By their names: the command `quire`, and a project with the package `quiremq`. */

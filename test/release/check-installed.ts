@@ -12,10 +12,10 @@ import { join, resolve } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import kafkajs from "kafkajs";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { freePortBase } from "../support/dev-ports.js";
-import { temporaryFolder } from "../support/direct-files.js";
-import { PACKINGS } from "../support/kafka-records.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { freePortBase } from "../support/dev-ports.ts";
+import { temporaryFolder } from "../support/direct-files.ts";
+import { PACKINGS } from "../support/kafka-records.ts";
 
 /** A project with `quiremq-client`, one with both packages, and the programs `quire` of further installations. */
 const { client, both, programs } = JSON.parse(process.argv[2] ?? "") as {

@@ -1,9 +1,9 @@
 /** Compares the defaults of each release with those that the setting `compatibility` gives today. */
 import { execFileSync } from "node:child_process";
 import { isDeepStrictEqual } from "node:util";
-import { isBefore, parseRelease, RELEASES } from "../../src/base/settings/compatibility.js";
-import { settings } from "../../src/node/settings.js";
-import type { Release } from "../support/released-version.js";
+import { isBefore, parseRelease, RELEASES } from "../../src/base/settings/compatibility.ts";
+import { settings } from "../../src/node/settings.ts";
+import type { Release } from "../support/released-version.ts";
 
 /** Changed defaults and new settings that need no row in the table, because no program can depend on the difference. */
 const UNNOTICED: Readonly<Record<string, string>> = {

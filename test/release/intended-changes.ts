@@ -1,4 +1,4 @@
-import type { Release } from "../support/released-version.js";
+import type { Release } from "../support/released-version.ts";
 
 interface IntendedChange {
   /** The beginning of the name of a released test. */

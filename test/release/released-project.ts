@@ -12,7 +12,7 @@ import {
 } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { extract, RELEASES, type Release, type ReleasedVersion, transpile } from "../support/released-version.js";
+import { extract, RELEASES, type Release, type ReleasedVersion, transpile } from "../support/released-version.ts";
 
 /**
  * The source of each module that is replaced. It can import the release's own module as RELEASED. Fakes and other
@@ -20,10 +20,10 @@ import { extract, RELEASES, type Release, type ReleasedVersion, transpile } from
  */
 type Replacements = Readonly<Record<string, string>>;
 
-const ADAPTERS = JSON.stringify(new URL("adapters.js", import.meta.url));
-const END_WITH_PARENT = JSON.stringify(new URL("end-with-parent-program.js", import.meta.url));
-const FREE_PORTS = JSON.stringify(new URL("../../src/tools/local-cluster/free-ports.js", import.meta.url));
-const UNTIL = JSON.stringify(new URL("../support/until.js", import.meta.url));
+const ADAPTERS = JSON.stringify(new URL("adapters.ts", import.meta.url));
+const END_WITH_PARENT = JSON.stringify(new URL("end-with-parent-program.ts", import.meta.url));
+const FREE_PORTS = JSON.stringify(new URL("../../src/tools/local-cluster/free-ports.ts", import.meta.url));
+const UNTIL = JSON.stringify(new URL("../support/until.ts", import.meta.url));
 /** Generated from RocketMQ's schemas, and not built for a release. The clients in its tests get today's. */
 const ROCKETMQ_CODECS = "dist/src/protocols/rocketmq/listener/generated";
 
@@ -89,7 +89,7 @@ function helpers(installed: string): Record<Release, Replacements> {
     "test/system/test-cluster.js": testCluster,
     "test/support/in-process-cluster.js": `
       import { inProcessClusters } from ${ADAPTERS};
-      import { TestCluster } from "../system/test-cluster.js";
+      import { TestCluster } from "../system/test-cluster.ts";
       export const InProcessCluster = inProcessClusters(TestCluster);
       export const STEADY_LEADERS = [];`,
   };

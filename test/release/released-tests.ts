@@ -1,4 +1,4 @@
-import type { Release } from "../support/released-version.js";
+import type { Release } from "../support/released-version.ts";
 
 /**
  * The files of each release's `test` that use only its public interface: the entry points of the package, the command,

@@ -7,12 +7,12 @@ import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { run } from "node:test";
 import { inspect } from "node:util";
-import { RELEASES, type Release, releasedVersion } from "../support/released-version.js";
-import { withoutCloud } from "../support/without-cloud.js";
-import { changedDefaults, compatibilityOf } from "./compare-defaults.js";
-import { INTENDED_CHANGES } from "./intended-changes.js";
-import { addRelease, linkDevelopmentDependencies } from "./released-project.js";
-import { LEFT_OUT, RELEASED_TESTS } from "./released-tests.js";
+import { RELEASES, type Release, releasedVersion } from "../support/released-version.ts";
+import { withoutCloud } from "../support/without-cloud.ts";
+import { changedDefaults, compatibilityOf } from "./compare-defaults.ts";
+import { INTENDED_CHANGES } from "./intended-changes.ts";
+import { addRelease, linkDevelopmentDependencies } from "./released-project.ts";
+import { LEFT_OUT, RELEASED_TESTS } from "./released-tests.ts";
 
 type Counts = Record<"passed" | "changed" | "leftOut" | "skipped" | "failed", number>;
 

@@ -1,13 +1,13 @@
 /** Sends generated sequences of both protocols to Quire and to RocketMQ. */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { findDifferences, searchOf } from "../support/finder/find-differences.js";
-import { ClientStage, stageTests } from "../support/outside-clients/client-stage.js";
-import { originalBroker, quireBroker } from "./original/brokers.js";
-import { QUIRE_FLAGS } from "./original/settings.js";
-import { startOriginal } from "./original/start-original.js";
-import { rocketmqSubject } from "./original/subject.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { findDifferences, searchOf } from "../support/finder/find-differences.ts";
+import { ClientStage, stageTests } from "../support/outside-clients/client-stage.ts";
+import { originalBroker, quireBroker } from "./original/brokers.ts";
+import { QUIRE_FLAGS } from "./original/settings.ts";
+import { startOriginal } from "./original/start-original.ts";
+import { rocketmqSubject } from "./original/subject.ts";
 
 const stageTest = stageTests("rocketmq-remoting", (secured, remoting) =>
   Object.assign(new ClientStage(secured), { remoting }),

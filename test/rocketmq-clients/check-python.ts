@@ -1,3 +1,3 @@
-import { quireTests } from "./quire-tests.js";
+import { quireTests } from "./quire-tests.ts";
 
 quireTests("python");

@@ -1,3 +1,3 @@
-import { remotingTests } from "./remoting/quire-tests.js";
+import { remotingTests } from "./remoting/quire-tests.ts";
 
 remotingTests("java4");

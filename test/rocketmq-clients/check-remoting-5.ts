@@ -1,5 +1,5 @@
-import { clientProgramTest } from "./remoting/guide-tests.js";
-import { remotingTests } from "./remoting/quire-tests.js";
+import { clientProgramTest } from "./remoting/guide-tests.ts";
+import { remotingTests } from "./remoting/quire-tests.ts";
 
 remotingTests("java5");
 clientProgramTest();

@@ -1,5 +1,5 @@
-import { springProgramTest } from "./remoting/guide-tests.js";
-import { remotingTests } from "./remoting/quire-tests.js";
+import { springProgramTest } from "./remoting/guide-tests.ts";
+import { remotingTests } from "./remoting/quire-tests.ts";
 
 remotingTests("spring");
 springProgramTest();

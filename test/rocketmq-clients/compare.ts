@@ -1,13 +1,13 @@
 /** Runs the scenarios of the gRPC clients on one broker. */
-import { DIFFERENCES } from "./differences.js";
-import type { Driver, Target } from "./driver.js";
-import type { Language } from "./languages.js";
-import type { GroupPlan, TopicPlan } from "./rocketmq-server.js";
-import { CONSUMING } from "./scenarios/consuming.js";
-import { FILTERING } from "./scenarios/filtering.js";
-import type { Scenario } from "./scenarios/scenario.js";
-import { SENDING } from "./scenarios/sending.js";
-import { chosen, ROUNDS, sideBySide } from "./side-by-side.js";
+import { DIFFERENCES } from "./differences.ts";
+import type { Driver, Target } from "./driver.ts";
+import type { Language } from "./languages.ts";
+import type { GroupPlan, TopicPlan } from "./rocketmq-server.ts";
+import { CONSUMING } from "./scenarios/consuming.ts";
+import { FILTERING } from "./scenarios/filtering.ts";
+import type { Scenario } from "./scenarios/scenario.ts";
+import { SENDING } from "./scenarios/sending.ts";
+import { chosen, ROUNDS, sideBySide } from "./side-by-side.ts";
 
 const SCENARIOS = chosen({ ...CONSUMING, ...SENDING, ...FILTERING });
 

@@ -1,7 +1,7 @@
-import { GRPC_ROWS } from "./original/grpc-rows.js";
-import { MESSAGE_ROWS } from "./original/message-rows.js";
-import type { Row } from "./original/row.js";
-import type { Facts } from "./scenarios/scenario.js";
+import { GRPC_ROWS } from "./original/grpc-rows.ts";
+import { MESSAGE_ROWS } from "./original/message-rows.ts";
+import type { Row } from "./original/row.ts";
+import type { Facts } from "./scenarios/scenario.ts";
 
 export interface Difference {
   readonly scenarios: readonly string[];

@@ -3,8 +3,8 @@
  * side by side. A listener or a checker asks a `question` under the id of the call that has opened its client. A `ref`
  * is the number of an object in that process.
  */
-import type { Program, ProgramOptions } from "../support/outside-clients/program.js";
-import { WAIT_MS_MAX } from "../support/until.js";
+import type { Program, ProgramOptions } from "../support/outside-clients/program.ts";
+import { WAIT_MS_MAX } from "../support/until.ts";
 
 export type Callback<Message, Verdict> = (message: Message) => Verdict | Promise<Verdict>;
 type Reply<Message> =

@@ -1,6 +1,6 @@
-import { type Installation, mavenJars, nodePackages, pythonPackages } from "../support/outside-clients/installation.js";
-import { javaCommand } from "../support/outside-clients/start-java.js";
-import { sourceOf } from "./source-of.js";
+import { type Installation, mavenJars, nodePackages, pythonPackages } from "../support/outside-clients/installation.ts";
+import { javaCommand } from "../support/outside-clients/start-java.ts";
+import { sourceOf } from "./source-of.ts";
 
 const javaClient = (version: string) =>
   mavenJars(sourceOf("java/pom.xml"), "rocketmq-client-java", version, sourceOf("java/RocketmqDriver.java"));

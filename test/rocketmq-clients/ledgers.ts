@@ -1,8 +1,8 @@
 /** A producer and a consumer for each kind of message, and what the broker owes them. Bodies are rising numbers. */
 import assert from "node:assert/strict";
-import type { Driver, Target } from "./driver.js";
-import { ClientError } from "./driver-process.js";
-import { inSeconds } from "./scenarios/scenario.js";
+import type { Driver, Target } from "./driver.ts";
+import { ClientError } from "./driver-process.ts";
+import { inSeconds } from "./scenarios/scenario.ts";
 
 export interface Ledger {
   /** The messages that must arrive. */

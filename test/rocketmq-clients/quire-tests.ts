@@ -1,13 +1,13 @@
 /** The tests of one client against Quire. */
-import { splitAddress } from "../../src/base/address.js";
-import { ClientStage, stageTests } from "../support/outside-clients/client-stage.js";
-import { TcpProxy } from "../support/tcp-proxy.js";
-import { WAIT_MS_MAX } from "../support/until.js";
-import { compare, type Plan } from "./compare.js";
-import { Driver } from "./driver.js";
-import { driverCommand, type Language } from "./languages.js";
-import type { AccessKey } from "./rocketmq-server.js";
-import { survive } from "./survive.js";
+import { splitAddress } from "../../src/base/address.ts";
+import { ClientStage, stageTests } from "../support/outside-clients/client-stage.ts";
+import { TcpProxy } from "../support/tcp-proxy.ts";
+import { WAIT_MS_MAX } from "../support/until.ts";
+import { compare, type Plan } from "./compare.ts";
+import { Driver } from "./driver.ts";
+import { driverCommand, type Language } from "./languages.ts";
+import type { AccessKey } from "./rocketmq-server.ts";
+import { survive } from "./survive.ts";
 
 export const QUICK_CHECKS = [
   "--rocketmq-transaction-check-after-ms",

@@ -7,9 +7,9 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { mavenJars } from "../support/outside-clients/installation.js";
-import { Program } from "../support/outside-clients/program.js";
-import { sourceOf } from "./source-of.js";
+import { mavenJars } from "../support/outside-clients/installation.ts";
+import { Program } from "../support/outside-clients/program.ts";
+import { sourceOf } from "./source-of.ts";
 
 export const ROCKETMQ = mavenJars(sourceOf("java/pom.xml"), "rocketmq", "5.5.1", sourceOf("java/RocketmqServer.java"));
 

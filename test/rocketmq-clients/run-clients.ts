@@ -1,10 +1,10 @@
 /** The command `npm run suite rocketmq`. The README of this folder describes it. */
-import { lacks } from "../deploy/artefacts/tools.js";
-import type { Installation } from "../support/outside-clients/installation.js";
-import { runSuites } from "../support/outside-clients/run-suites.js";
-import { CLIENTS } from "./languages.js";
-import { REMOTING_CLIENTS } from "./remoting/clients.js";
-import { ROCKETMQ } from "./rocketmq-server.js";
+import { lacks } from "../deploy/artefacts/tools.ts";
+import type { Installation } from "../support/outside-clients/installation.ts";
+import { runSuites } from "../support/outside-clients/run-suites.ts";
+import { CLIENTS } from "./languages.ts";
+import { REMOTING_CLIENTS } from "./remoting/clients.ts";
+import { ROCKETMQ } from "./rocketmq-server.ts";
 
 const parts = [ROCKETMQ, CLIENTS.java, CLIENTS.node, CLIENTS.python, ...Object.values(REMOTING_CLIENTS)];
 const brokerWithClients: Installation = {

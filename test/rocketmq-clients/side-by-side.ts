@@ -1,9 +1,9 @@
 /** Runs scenarios side by side on one broker, and compares their results with those of RocketMQ. */
 import assert from "node:assert/strict";
 import { inspect, isDeepStrictEqual } from "node:util";
-import type { Difference } from "./differences.js";
-import { repeatAfterTimeout } from "./driver-process.js";
-import type { Facts } from "./scenarios/scenario.js";
+import type { Difference } from "./differences.ts";
+import { repeatAfterTimeout } from "./driver-process.ts";
+import type { Facts } from "./scenarios/scenario.ts";
 
 /** A call that times out has an unknown outcome, so its scenario starts again with a new topic. */
 export const ROUNDS = [1, 2, 3];

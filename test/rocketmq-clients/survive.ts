@@ -1,12 +1,12 @@
 /** Sends and consumes each kind of message while the brokers are killed, and then checks the ledgers. */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ClientStage } from "../support/outside-clients/client-stage.js";
-import { WAIT_MS_MAX } from "../support/until.js";
-import type { Driver, Target } from "./driver.js";
-import { repeatAfterTimeout } from "./driver-process.js";
-import { LEDGERS, type Ledger } from "./ledgers.js";
-import { LONG_SECONDS, next } from "./scenarios/scenario.js";
+import type { ClientStage } from "../support/outside-clients/client-stage.ts";
+import { WAIT_MS_MAX } from "../support/until.ts";
+import type { Driver, Target } from "./driver.ts";
+import { repeatAfterTimeout } from "./driver-process.ts";
+import { LEDGERS, type Ledger } from "./ledgers.ts";
+import { LONG_SECONDS, next } from "./scenarios/scenario.ts";
 
 const MESSAGES_PER_STEP = 6;
 const PAUSE_MS = 100;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { messageCounter } from "../../scripts/bench/message-counter.js";
-import { startSystemCounts } from "../../scripts/bench/system-counts.js";
-import * as fc from "../support/fast-check.js";
+import { messageCounter } from "../../scripts/bench/message-counter.ts";
+import { startSystemCounts } from "../../scripts/bench/system-counts.ts";
+import * as fc from "../support/fast-check.ts";
 
 test("the number of gRPC messages does not depend on how they are divided into writes", async () => {
   await fc.assert(

@@ -2,17 +2,17 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { sum, timeCosts } from "../../scripts/bench/profile/attribute.js";
-import { formatReport } from "../../scripts/bench/profile/format-report.js";
-import { ByteCounter } from "../../scripts/bench/profile/probe/byte-counter.js";
-import { countBuffers } from "../../scripts/bench/profile/probe/count-buffers.js";
-import type { Recorded, Recordings, ThreadTime } from "../../scripts/bench/profile/probe/probe-messages.js";
-import { parseThreadTime } from "../../scripts/bench/profile/probe/thread-times.js";
-import { withWrappers } from "../../scripts/bench/profile/probe/wrap-functions.js";
-import { createReport } from "../../scripts/bench/profile/report.js";
-import { type Frame, SourceFiles } from "../../scripts/bench/profile/source-files.js";
-import { siteOf, stageOf } from "../../scripts/bench/profile/stages.js";
-import { chunkWith } from "../support/chunks.js";
+import { sum, timeCosts } from "../../scripts/bench/profile/attribute.ts";
+import { formatReport } from "../../scripts/bench/profile/format-report.ts";
+import { ByteCounter } from "../../scripts/bench/profile/probe/byte-counter.ts";
+import { countBuffers } from "../../scripts/bench/profile/probe/count-buffers.ts";
+import type { Recorded, Recordings, ThreadTime } from "../../scripts/bench/profile/probe/probe-messages.ts";
+import { parseThreadTime } from "../../scripts/bench/profile/probe/thread-times.ts";
+import { withWrappers } from "../../scripts/bench/profile/probe/wrap-functions.ts";
+import { createReport } from "../../scripts/bench/profile/report.ts";
+import { type Frame, SourceFiles } from "../../scripts/bench/profile/source-files.ts";
+import { siteOf, stageOf } from "../../scripts/bench/profile/stages.ts";
+import { chunkWith } from "../support/chunks.ts";
 
 /** Each frame is "name file", innermost first. */
 const stackOf = (...frames: string[]): Frame[] =>
@@ -76,7 +76,7 @@ test("positions in the shipped chunks, in modules and in packages map to their s
   const fileOf = (url: string): string => sources.frameOf({ url, lineNumber, functionName: "f" }).file;
   for (const url of [chunk, pathToFileURL(chunk).href]) assert.equal(fileOf(url), "core/broker/write/check-batch.ts");
   assert.equal(
-    fileOf("file:///q/dist/src/tools/bench/probes/probe-program.js?port=1"),
+    fileOf("file:///q/src/tools/bench/probes/probe-program.ts?port=1"),
     "tools/bench/probes/probe-program.ts",
   );
   assert.equal(fileOf("/q/node_modules/@grpc/grpc-js/build/src/server.js"), "npm:@grpc/grpc-js/server.js");
@@ -96,7 +96,7 @@ function timeOf(cpuSeconds: number, threads: readonly ThreadTime[]): Recordings[
     children,
     callFrame: { functionName, url, scriptId: "0", lineNumber: 0, columnNumber: 0 },
   });
-  const check = node(2, "checkBatch", 100, "file:///q/dist/src/core/broker/write/check-batch.js", [3]);
+  const check = node(2, "checkBatch", 100, "file:///q/src/core/broker/write/check-batch.ts", [3]);
   const nodes = [
     node(1, "(root)", 0, "", [2, 4, 5]),
     check,
@@ -203,7 +203,7 @@ test("the shipped chunks declare the functions that the probe wraps", () => {
     assert.ok(withWrappers(readFileSync(chunk, "utf8")).includes(`.${name}(${name});`), name);
   }
   assert.throws(
-    () => withWrappers("\n// dist/src/base/algorithms/crc32.js\nvar other = 1;"),
+    () => withWrappers("\n// src/base/algorithms/crc32.ts\nvar other = 1;"),
     /does not declare crc32 any more/,
   );
 });

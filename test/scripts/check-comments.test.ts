@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { longCommentLines } from "../../scripts/lint/check-comments.js";
+import { longCommentLines } from "../../scripts/lint/check-comments.ts";
 
 test("comments beyond column 120 are found, but no tables and no strings", () => {
   const lines = [

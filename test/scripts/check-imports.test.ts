@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { checkImports } from "../../scripts/lint/check-imports.js";
+import { checkImports } from "../../scripts/lint/check-imports.ts";
 
 const TABLE = `| Folder | Content | May import |
 | --- | --- | --- |
@@ -42,56 +42,56 @@ function assertImports(
 }
 
 test("a refusal names the file, the import and the row", () => {
-  assert.deepEqual(problemsWith({ "disk/b.ts": `import { a } from "../app/a.js";` }), [
-    `src/disk/b.ts imports "../app/a.js", but the row "disk" in src/README.md allows: base, core/types.ts`,
+  assert.deepEqual(problemsWith({ "disk/b.ts": `import { a } from "../app/a.ts";` }), [
+    `src/disk/b.ts imports "../app/a.ts", but the row "disk" in src/README.md allows: base, core/types.ts`,
   ]);
 });
 
 test("a file may import its own folder and the folders of its row, from any depth", () => {
   assertImports("base/b.ts", {
-    allowed: ["./a.js", "./deep/a.js", "node:fs"],
-    refused: ["../core/types.js", "../../test/a.js"],
+    allowed: ["./a.ts", "./deep/a.ts", "node:fs"],
+    refused: ["../core/types.ts", "../../test/a.ts"],
   });
   assertImports("disk/x/y/b.ts", {
-    allowed: ["../../a.js", "../app/a.js", "../../../base/deep/a.js"],
-    refused: ["../../../app/a.js", "../../../base-2/a.js"],
+    allowed: ["../../a.ts", "../app/a.ts", "../../../base/deep/a.ts"],
+    refused: ["../../../app/a.ts", "../../../base-2/a.ts"],
   });
 });
 
 test("a row that names a file allows no other file of that folder", () => {
-  assertImports("disk/b.ts", { allowed: ["../core/types.js"], refused: ["../core/a.js", "../core/types/a.js"] });
+  assertImports("disk/b.ts", { allowed: ["../core/types.ts"], refused: ["../core/a.ts", "../core/types/a.ts"] });
 });
 
 test("the row of an inner folder replaces that of the outer one", () => {
-  assertImports("app/page/b.tsx", { allowed: ["./a.js", "../../base/a.js"], refused: ["../a.js", "../../disk/a.js"] });
+  assertImports("app/page/b.tsx", { allowed: ["./a.ts", "../../base/a.ts"], refused: ["../a.ts", "../../disk/a.ts"] });
 });
 
 test("a row for each inner folder keeps them apart, and can allow only the types of a folder", () => {
   const problems = problemsWith({
     "README.md": `${TABLE}| [kinds/*](kinds/) | one for each kind | base, types of disk |\n`,
-    "kinds/a/deep/a.ts": `import "../b.js"; import "../../b/a.js"; import type { A } from "../../../disk/a.js"; import { b } from "../../../disk/b.js";`,
+    "kinds/a/deep/a.ts": `import "../b.ts"; import "../../b/a.ts"; import type { A } from "../../../disk/a.ts"; import { b } from "../../../disk/b.ts";`,
   });
   assert.deepEqual(
     problems.map((problem) => /imports "([^"]+)"/.exec(problem)?.[1]),
-    ["../../b/a.js", "../../../disk/b.js"],
+    ["../../b/a.ts", "../../../disk/b.ts"],
   );
 });
 
 test("the star of an allowed path is that of the row, and any folder for a row without one", () => {
   const problems = problemsWith({
     "README.md": `${TABLE}| [kinds/\\*/top](kinds/) | above | kinds/\\*/low |\n| [kinds/\\*/low](kinds/) | below | nothing |\n| [list](list/) | all | kinds/\\*/top |\n`,
-    "kinds/a/top/a.ts": `import "../low/a.js"; import "../../b/low/a.js"; import "../../b/top/a.js";`,
-    "kinds/a/low/a.ts": `import "../top/a.js";`,
-    "list/a.ts": `import "../kinds/a/top/a.js"; import "../kinds/b/top/a.js"; import "../kinds/a/low/a.js";`,
+    "kinds/a/top/a.ts": `import "../low/a.ts"; import "../../b/low/a.ts"; import "../../b/top/a.ts";`,
+    "kinds/a/low/a.ts": `import "../top/a.ts";`,
+    "list/a.ts": `import "../kinds/a/top/a.ts"; import "../kinds/b/top/a.ts"; import "../kinds/a/low/a.ts";`,
   });
   assert.deepEqual(
     problems.map((problem) => /imports "([^"]+)"/.exec(problem)?.[1]),
-    ["../top/a.js", "../../b/low/a.js", "../../b/top/a.js", "../kinds/a/low/a.js"],
+    ["../top/a.ts", "../../b/low/a.ts", "../../b/top/a.ts", "../kinds/a/low/a.ts"],
   );
 });
 
 test("a row can forbid all packages, also the modules of Node", () => {
-  assertImports("core/b.ts", { allowed: ["./types.js"], refused: ["node:fs", "level"] });
+  assertImports("core/b.ts", { allowed: ["./types.ts"], refused: ["node:fs", "level"] });
 });
 
 test("a row can forbid single packages and scopes", () => {
@@ -102,7 +102,7 @@ test("a row can forbid single packages and scopes", () => {
 });
 
 test("every form of import counts, but not one in a comment or a string", () => {
-  const from = `"../core/types.js"`;
+  const from = `"../core/types.ts"`;
   const forms = [
     `import type { A } from ${from};`,
     `export * from ${from};`,

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { checkLists } from "../../scripts/lint/check-lists.js";
+import { checkLists } from "../../scripts/lint/check-lists.ts";
 
-const IMPORTS = `import { amqpPart } from "../protocols/amqp/part.js";\nimport { mqttPart, sessions } from "../protocols/mqtt/part.js";\n`;
+const IMPORTS = `import { amqpPart } from "../protocols/amqp/part.ts";\nimport { mqttPart, sessions } from "../protocols/mqtt/part.ts";\n`;
 
 function problemsOf(code: string): string[] {
   const folder = mkdtempSync(join(tmpdir(), "quire-lists-"));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { termComparisons } from "../../scripts/lint/check-terms.js";
+import { termComparisons } from "../../scripts/lint/check-terms.ts";
 
 test("a comparison of terms is found on either side, and other uses of a term are not", () => {
   const lines = [

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { SUITES } from "../../scripts/suite/suites.js";
+import { SUITES } from "../../scripts/suite/suites.ts";
 
 const skip = spawnSync("bash", ["-c", "true"]).status !== 0 && "needs bash";
 
@@ -12,7 +12,8 @@ const skip = spawnSync("bash", ["-c", "true"]).status !== 0 && "needs bash";
  */
 function run(args: string[] = [], failing = "nothing", beforeCommand = ":") {
   const stubs = `exec 3>&2
-    npm() { ${beforeCommand}; echo "npm $* "; [[ "$*" != *"${failing}"* ]]; }; node() { :; }
+    stub() { ${beforeCommand}; echo "$* "; [[ "$*" != *"${failing}"* ]]; }
+    for name in npm node bash; do eval "$name() { stub $name \\"\\$@\\"; }"; done
     for name in $(compgen -A function install_); do eval "$name() { :; }"; done`;
   const script = readFileSync(".ci/run", "utf8").replace("source .ci/install.sh", (line) => `${line}\n${stubs}`);
   return spawnSync("bash", ["-c", script, ".ci/run", ...args], { encoding: "utf8" });
@@ -28,21 +29,15 @@ test("every run has the checks, the tests, a slice of each simulation and a clie
   assert.equal(status, 0);
   assert.match(stdout, /^npm run check .*^npm test -- --all/ms);
   for (const protocol of ["kafka", "amqp", "mqtt", "rocketmq"])
-    assert.match(stdout, new RegExp(`^npm run test:${protocol} .*--only`, "m"));
-  assert.match(stdout, /^== older_nodes\nnpm test .*\nnpm run demo/m);
+    assert.match(stdout, new RegExp(`^node test/${protocol}-clients/.*--only`, "m"));
   assert.ok(simulationsIn(stdout).has("--queues"));
   assert.deepEqual(simulationsIn(stdout), simulationsIn(run(["simulation"]).stdout));
 });
 
-test("the listed suites run every suite of package.json", { skip }, () => {
+test("each listed suite has a function", { skip }, () => {
   const names = SUITES.map(({ name }) => name);
   assert.deepEqual(/long_suites=\((.*?)\)/s.exec(readFileSync(".ci/run", "utf8"))?.[1]?.trim().split(/\s+/), names);
-  const { status, stdout } = run(names);
-  assert.equal(status, 0);
-  const suites = Object.keys(JSON.parse(readFileSync("package.json", "utf8")).scripts).filter((name) =>
-    /^(test:|sim|model$|bench$)/.test(name),
-  );
-  for (const suite of suites) assert.match(stdout, new RegExp(`^npm run ${suite} (?!.*--only)`, "m"));
+  assert.equal(run(names).status, 0);
 });
 
 test("a step that fails ends the run with its time", { skip }, () => {
@@ -55,9 +50,9 @@ test("a step that fails ends the run with its time", { skip }, () => {
 test("a failure of the real clients in the background ends the run before the tests, with their output", {
   skip,
 }, () => {
-  const { status, stdout } = run([], "test:amqp");
+  const { status, stdout } = run([], "amqp-clients");
   assert.equal(status, 1);
-  assert.match(stdout, /== real_clients\nnpm run test:kafka .*\nnpm run test:amqp .*\n\n== times/);
+  assert.match(stdout, /== real_clients\nnode test.kafka-clients.*\nnode test.amqp-clients.*\n\n== times/);
   assert.match(stdout, /\d s {2}real_clients: FAILED\n/);
 });
 
@@ -65,9 +60,9 @@ test("a failed check ends the real clients, which have started beside it", { ski
   const { status, stdout, stderr } = run(
     [],
     "run check",
-    `case "$2" in
-      test:kafka) sh -c 'echo started; sleep 60; echo survived >&3' ;;
-      check) until [ -s "$background_output" ]; do sleep 0.05; done ;;
+    `case "$*" in
+      *kafka-clients*) sh -c 'echo started; sleep 60; echo survived >&3' ;;
+      *check) until [ -s "$background_output" ]; do sleep 0.05; done ;;
     esac`,
   );
   assert.equal(status, 1);
@@ -76,19 +71,19 @@ test("a failed check ends the real clients, which have started beside it", { ski
 });
 
 test("a named suite runs alone, and an unknown name runs nothing", { skip }, () => {
-  assert.deepEqual(run(["faults"]).stdout.match(/^npm run \S+/gm), ["npm run test:faults"]);
+  assert.deepEqual(run(["faults"]).stdout.match(/^node test\S+/gm), ["node test/faults/run-faults.ts"]);
   const { status, stdout, stderr } = run(["faults", "fault"]);
   assert.deepEqual([status, stdout], [2, ""]);
   assert.match(stderr, /there is no step or option fault\n/);
 });
 
 test("a suite gets its options, or refuses them", { skip }, () => {
-  assert.match(run(["amqp", "--", "--only", "pika"]).stdout, /^npm run test:amqp -- --install --only pika $/m);
-  assert.match(run(["soak"]).stdout, /^npm run test:soak -- --minutes=60 $/m);
-  assert.match(run(["soak", "--", "--minutes", "5"]).stdout, /^npm run test:soak -- --minutes 5 $/m);
+  assert.match(run(["amqp", "--", "--only", "pika"]).stdout, /^node \S+ --install --only pika $/m);
+  assert.match(run(["soak"]).stdout, /^node \S+ --minutes=60 $/m);
+  assert.match(run(["soak", "--", "--minutes", "5"]).stdout, /^node \S+ --minutes 5 $/m);
   assert.equal(run(["simulation", "--", "--seed", "5"], "--seed 5").status, 1);
   const { status, stdout, stderr } = run(["package", "--", "--quick"]);
   assert.equal(status, 2);
-  assert.doesNotMatch(stdout, /npm/);
+  assert.doesNotMatch(stdout, /runners/);
   assert.match(stderr, /the suite package has no options, but got --quick/);
 });

@@ -1,19 +1,11 @@
 import { test } from "node:test";
-import { assertUsage } from "./assert-usage.js";
+import { assertUsage } from "./assert-usage.ts";
 
 const SCRIPTS = [
-  "check",
-  "deb",
-  "docs",
-  "languages",
-  "model",
-  "pack",
-  "release",
-  "releases",
-  "runners",
-  "test",
-  "without",
-].map((name) => `scripts/${name}.mjs`);
+  ...["check", "deb", "model", "pack", "release", "releases", "runners"].map((name) => `scripts/${name}.mjs`),
+  "scripts/docs/main.ts",
+  "scripts/test/main.ts",
+];
 
 for (const file of SCRIPTS) {
   test(`${file} answers --help, and refuses an unknown option without a stack`, () => assertUsage(file));

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { type TestContext, test } from "node:test";
-import { entryPoints, packedFiles } from "../support/packed-files.js";
+import { entryPoints, packedFiles } from "../support/packed-files.ts";
 
 /** The oldest release for the client, and for the other entry points. */
 const TYPESCRIPT = "5.0.4";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Ledger, type ReadLine } from "../../scripts/demo/ledger.js";
-import { pauseAfter } from "../../scripts/demo/pauses.js";
+import { Ledger, type ReadLine } from "../../scripts/demo/ledger.ts";
+import { pauseAfter } from "../../scripts/demo/pauses.ts";
 
 const line = (number: number, key: string): ReadLine & { number: number } => ({
   partition: 0,

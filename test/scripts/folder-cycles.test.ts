@@ -50,14 +50,14 @@ test("the folders of the broker have no cycle, except among its modules", () => 
 test("a cycle through the root is found, unless it is closed by an import of types", () => {
   const sources = (kind: string): Map<string, string> =>
     new Map([
-      ["top.ts", 'import { a } from "./a/a.js";'],
-      ["a/a.ts", 'import {\n  b,\n} from "../b/b.js";'],
-      ["b/b.ts", `import ${kind}{ Low } from "../low.js";`],
+      ["top.ts", 'import { a } from "./a/a.ts";'],
+      ["a/a.ts", 'import {\n  b,\n} from "../b/b.ts";'],
+      ["b/b.ts", `import ${kind}{ Low } from "../low.ts";`],
     ]);
   assert.deepEqual(importsInCycles(sources("")), [
-    "top.ts imports a/a.js",
-    "a/a.ts imports b/b.js",
-    "b/b.ts imports low.js",
+    "top.ts imports a/a.ts",
+    "a/a.ts imports b/b.ts",
+    "b/b.ts imports low.ts",
   ]);
   assert.deepEqual(importsInCycles(sources("type ")), []);
 });
@@ -68,7 +68,7 @@ test("a cycle through the root is found, unless it is closed by an import of typ
  */
 function largestCircle(sources: ReadonlyMap<string, string>): string[] {
   const targetsOf = (file: string, code: string): string[] =>
-    [...code.matchAll(/(?:\bfrom |\bimport\()"(\.[^"]+)\.js"/g)].map(
+    [...code.matchAll(/(?:\bfrom |\bimport\()"(\.[^"]+)\.ts"/g)].map(
       ([, path = ""]) => `${posix.join(posix.dirname(file), path)}.ts`,
     );
   const imports = new Map([...sources].map(([file, code]) => [file, targetsOf(file, code)]));
@@ -96,9 +96,9 @@ test("no circle of imports in the broker has more than 20 files, types included"
 
 test("a circle that an import of types closes is found, without the files that only use it", () => {
   const sources = {
-    "a.ts": 'import { b } from "./x/b.js";',
-    "x/b.ts": 'import type { A } from "../a.js";',
-    "c.ts": 'import { a } from "./a.js";',
+    "a.ts": 'import { b } from "./x/b.ts";',
+    "x/b.ts": 'import type { A } from "../a.ts";',
+    "c.ts": 'import { a } from "./a.ts";',
   };
   assert.deepEqual(largestCircle(new Map(Object.entries(sources))).sort(), ["a.ts", "x/b.ts"]);
 });

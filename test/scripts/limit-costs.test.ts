@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Costs, growingCosts } from "../../scripts/limits/costs.js";
+import { type Costs, growingCosts } from "../../scripts/limits/costs.ts";
 
 const costs = (objects: number, cpuSeconds: Costs["cpuSeconds"], memoryBytes: Costs["memoryBytes"]): Costs => ({
   ...{ objects, cpuSeconds, memoryBytes },

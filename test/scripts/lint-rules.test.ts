@@ -44,8 +44,8 @@ cpSync("scripts/lint", join(folder, "scripts/lint"), { recursive: true });
 writeProbe("src/broker/clock.ts", CLOCK_AND_RANDOMNESS);
 writeProbe("src/base/system-ports.ts", CLOCK_AND_RANDOMNESS);
 writeProbe("test/clock.ts", CLOCK_AND_RANDOMNESS);
-writeProbe("src/wire/cycle-a.ts", [`import { b } from "./cycle-b.js";`, "export const a = () => b;"]);
-writeProbe("src/wire/cycle-b.ts", [`import { a } from "./cycle-a.js";`, "export const b = () => a;"]);
+writeProbe("src/wire/cycle-a.ts", [`import { b } from "./cycle-b.ts";`, "export const a = () => b;"]);
+writeProbe("src/wire/cycle-b.ts", [`import { a } from "./cycle-a.ts";`, "export const b = () => a;"]);
 writeProbe(
   "src/wire/long.ts",
   Array.from({ length: 551 }, (_, line) => `export const line${line} = ${line};`),

@@ -3,8 +3,6 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
 interface Locked {
-  readonly dev?: boolean;
-  readonly engines?: { readonly node?: string };
   readonly resolved?: string;
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
@@ -24,16 +22,4 @@ test("the lockfile contains no addresses of registries", () => {
     Object.entries(lockfile.packages).filter(([, { resolved }]) => resolved !== undefined),
     [],
   );
-});
-
-test("the AWS SDK runs on Node 20, and is no dependency that an installation could update", () => {
-  const sdk = Object.entries(lockfile.packages).filter(([path]) => /@(aws|aws-sdk|smithy)\//.test(path));
-  assert.ok(sdk.length > 0);
-  for (const [path, { dev, engines }] of sdk) {
-    assert.ok(dev, path);
-    assert.ok(
-      Number(/\d+/.exec(engines?.node ?? "0")) <= 20,
-      `${path} needs Node ${engines?.node}; keep an older version`,
-    );
-  }
 });

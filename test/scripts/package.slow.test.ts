@@ -5,7 +5,7 @@ import { createRequire } from "node:module";
 import { posix } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { entryPoints, manifest, packedFiles } from "../support/packed-files.js";
+import { entryPoints, manifest, packedFiles } from "../support/packed-files.ts";
 
 const packed = packedFiles();
 const isPacked = (target: string): boolean =>

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Quire } from "quiremq";
-import { setUp, valuesOf } from "../manual/programs/set-up.js";
-import { Guide } from "../support/guide.js";
-import { until } from "../support/until.js";
+import { setUp, valuesOf } from "../manual/programs/set-up.ts";
+import { Guide } from "../support/guide.ts";
+import { until } from "../support/until.ts";
 
 const readme = new Guide("README.md");
 const firstSteps = new Guide("docs/start/first-steps.md");

@@ -4,10 +4,10 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { type TestContext, test } from "node:test";
-import { SUITES } from "../../scripts/suite/suites.js";
+import { SUITES } from "../../scripts/suite/suites.ts";
 
 const skip = spawnSync("bash", ["-c", "git --version"]).status !== 0 && "needs bash and git";
-const PROGRAM = resolve("dist/scripts/suite/main.js");
+const PROGRAM = resolve("scripts/suite/main.ts");
 /** Notes its arguments, and then does what the file dist/SUITE says. */
 const CI_RUN = `name=\${1-ci}
 echo $name $TEST_THOROUGH >> dist/calls

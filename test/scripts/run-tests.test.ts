@@ -4,9 +4,9 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { testFilesIn } from "../../scripts/test/group-program.js";
-import { groupsOf } from "../../scripts/test/groups.js";
-import { HEAVY_TESTS } from "../../scripts/test/heavy-tests.js";
+import { testFilesIn } from "../../scripts/test/group-program.ts";
+import { groupsOf } from "../../scripts/test/groups.ts";
+import { HEAVY_TESTS } from "../../scripts/test/heavy-tests.ts";
 
 /** Runs test files, which are given as their code, in one group. */
 function run(files: Record<string, string>, options = {}) {
@@ -14,11 +14,11 @@ function run(files: Record<string, string>, options = {}) {
   try {
     writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
     for (const [name, code] of Object.entries(files)) {
-      const path = join(folder, name.endsWith(".ts") ? name.replace(/ts$/, "js") : `test/x/${name}.test.js`);
+      const path = join(folder, name.endsWith(".ts") ? name : `test/x/${name}.test.ts`);
       mkdirSync(dirname(path), { recursive: true });
       writeFileSync(path, `import { after, afterEach, before, describe, test } from "node:test";\n${code}`);
     }
-    const main = `import { runTests } from ${JSON.stringify(new URL("../../scripts/test/run-tests.js", import.meta.url))};
+    const main = `import { runTests } from ${JSON.stringify(new URL("../../scripts/test/run-tests.ts", import.meta.url))};
       process.exitCode = (await runTests({ parts: [], withSlow: true, ...${JSON.stringify({ folder, ...options })} })) ? 0 : 1;`;
     writeFileSync(join(folder, "main.js"), main);
     return spawnSync(process.execPath, [join(folder, "main.js")], {
@@ -90,7 +90,7 @@ test("the heavy files run with the others, unless they are chosen or left out", 
 });
 
 test("each heavy file exists, unless its protocol was removed", () => {
-  const files = testFilesIn("dist");
+  const files = testFilesIn(".");
   assert.deepEqual(
     HEAVY_TESTS.filter((file) => !files.includes(file) && existsSync(dirname(file))),
     [],

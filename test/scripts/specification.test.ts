@@ -13,9 +13,7 @@ const DEPENDENCIES = {
 } as const;
 
 const { dependencies, bundleDependencies, bundledDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
-const shipped = ["dist/package", "dist/libraries"].flatMap((folder) =>
-  readdirSync(folder).map((name) => `${folder}/${name}`),
-);
+const shipped = ["dist/package"].flatMap((folder) => readdirSync(folder).map((name) => `${folder}/${name}`));
 const filesWith = (text: string): string[] => shipped.filter((file) => readFileSync(file).includes(text));
 
 for (const [name, [file, text]] of Object.entries(DEPENDENCIES)) {

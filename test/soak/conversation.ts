@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Client, Flow, Route, Sender } from "./flows/flow.js";
-import { MessageLedger, WINDOW } from "./message-ledger.js";
-import { timing } from "./timing.js";
+import type { Client, Flow, Route, Sender } from "./flows/flow.ts";
+import { MessageLedger, WINDOW } from "./message-ledger.ts";
+import { timing } from "./timing.ts";
 
 const RETRY_MS = 300;
 const POLL_MS = 100;

@@ -1,7 +1,7 @@
 import { open, readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { unlessMissing } from "../../scripts/bench/holdings.js";
-import { decodeSegmentHeader, SEGMENT_HEADER_BYTES } from "../../src/core/storage/segments/segment.js";
+import { unlessMissing } from "../../scripts/bench/holdings.ts";
+import { decodeSegmentHeader, SEGMENT_HEADER_BYTES } from "../../src/core/storage/segments/segment.ts";
 
 /**
  * Counts the files of a data folder so that only a leak raises the result. Each log counts as one, and only the longest

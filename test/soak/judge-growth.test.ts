@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judgeGrowth, type Sample } from "./judge-growth.js";
+import { judgeGrowth, type Sample } from "./judge-growth.ts";
 
 const MIB = 2 ** 20;
 const MINUTE_MS = 60_000;

@@ -1,5 +1,5 @@
 /** Decides whether the brokers of a soak have stopped growing. */
-import { median } from "../../src/tools/bench/statistics.js";
+import { median } from "../../src/tools/bench/statistics.ts";
 
 const MIB = 2 ** 20;
 

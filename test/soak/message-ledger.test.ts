@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MessageLedger, WINDOW } from "./message-ledger.js";
+import { MessageLedger, WINDOW } from "./message-ledger.ts";
 
 function setUp({ isOrdered = true } = {}) {
   const problems: string[] = [];

@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
-import { interruption } from "../../src/cli/command-line/signals.js";
-import { plural } from "../../src/cli/output/print.js";
-import { SoakReport } from "./soak-report.js";
-import { JUDGED_MINUTES_MIN, judgeAgain, runSoak } from "./soak-run.js";
+import { interruption } from "../../src/cli/command-line/signals.ts";
+import { plural } from "../../src/cli/output/print.ts";
+import { SoakReport } from "./soak-report.ts";
+import { JUDGED_MINUTES_MIN, judgeAgain, runSoak } from "./soak-run.ts";
 
 const args = await yargs(hideBin(process.argv))
   .locale("en")

@@ -2,15 +2,15 @@ import { randomInt } from "node:crypto";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { connect, type Quire } from "quiremq";
-import { folderSize, HOLDINGS_ARGUMENTS, readHoldings } from "../../scripts/bench/holdings.js";
-import { METADATA_REPLICA_SET } from "../../src/base/ids.js";
-import { untilComplete } from "../../src/cli/status/until-complete.js";
-import { Probes } from "../../src/tools/bench/probes/probes.js";
-import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.js";
-import { countFiles } from "./count-files.js";
-import type { FlowContext } from "./flows/flow.js";
-import type { Sample } from "./judge-growth.js";
-import { timing } from "./timing.js";
+import { folderSize, HOLDINGS_ARGUMENTS, readHoldings } from "../../scripts/bench/holdings.ts";
+import { METADATA_REPLICA_SET } from "../../src/base/ids.ts";
+import { untilComplete } from "../../src/cli/status/until-complete.ts";
+import { Probes } from "../../src/tools/bench/probes/probes.ts";
+import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.ts";
+import { countFiles } from "./count-files.ts";
+import type { FlowContext } from "./flows/flow.ts";
+import type { Sample } from "./judge-growth.ts";
+import { timing } from "./timing.ts";
 
 export const NODE_IDS = [1, 2, 3];
 

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { Conversation, type ConversationOptions, type Tally } from "./conversation.js";
-import { amqpFlow } from "./flows/amqp-flow.js";
-import type { Flow, FlowContext } from "./flows/flow.js";
-import { jobFlow, recordFlow } from "./flows/grpc-flows.js";
-import { kafkaFlow } from "./flows/kafka-flow.js";
-import { mqttFlow } from "./flows/mqtt-flow.js";
-import { rocketmqFlow } from "./flows/rocketmq-flow.js";
-import { timing } from "./timing.js";
+import { Conversation, type ConversationOptions, type Tally } from "./conversation.ts";
+import { amqpFlow } from "./flows/amqp-flow.ts";
+import type { Flow, FlowContext } from "./flows/flow.ts";
+import { jobFlow, recordFlow } from "./flows/grpc-flows.ts";
+import { kafkaFlow } from "./flows/kafka-flow.ts";
+import { mqttFlow } from "./flows/mqtt-flow.ts";
+import { rocketmqFlow } from "./flows/rocketmq-flow.ts";
+import { timing } from "./timing.ts";
 
 export const FLOWS = [recordFlow, jobFlow, kafkaFlow, amqpFlow, mqttFlow, rocketmqFlow];
 /** Large enough to fill the brokers' caches during the warm-up. */

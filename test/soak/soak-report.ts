@@ -1,8 +1,8 @@
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import { table } from "../../src/cli/output/print.js";
-import type { Tally } from "./conversation.js";
-import type { Quantity, Sample, Trend } from "./judge-growth.js";
+import { table } from "../../src/cli/output/print.ts";
+import type { Tally } from "./conversation.ts";
+import type { Quantity, Sample, Trend } from "./judge-growth.ts";
 
 /** One lost segment causes thousands of problems. */
 const PROBLEMS_MAX = 100;

@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { judgeGrowth, type Sample } from "./judge-growth.js";
-import { NODE_IDS, SoakCluster } from "./soak-cluster.js";
-import { SoakLoad } from "./soak-load.js";
-import { lineOf, type SoakReport, tableOfTallies, tableOfTrends } from "./soak-report.js";
-import { timing } from "./timing.js";
+import { judgeGrowth, type Sample } from "./judge-growth.ts";
+import { NODE_IDS, SoakCluster } from "./soak-cluster.ts";
+import { SoakLoad } from "./soak-load.ts";
+import { lineOf, type SoakReport, tableOfTallies, tableOfTrends } from "./soak-report.ts";
+import { timing } from "./timing.ts";
 
 /** In a shorter run, the warm-up ends before retention and expiry have begun. */
 export const JUDGED_MINUTES_MIN = 30;

@@ -1,14 +1,14 @@
 import { readdirSync } from "node:fs";
-import type { MethodRow } from "../../src/api/method-row.js";
-import { createMethodTable } from "../../src/api/method-table.js";
-import { protocols } from "../../src/installed/broker.js";
-import { serviceOf } from "../../src/wire/method.js";
-import * as coreServices from "../../src/wire/services.js";
+import type { MethodRow } from "../../src/api/method-row.ts";
+import { createMethodTable } from "../../src/api/method-table.ts";
+import { protocols } from "../../src/installed/broker.ts";
+import { serviceOf } from "../../src/wire/method.ts";
+import * as coreServices from "../../src/wire/services.ts";
 
 /** Finds the rows by the names of their files, so that the general tests import no protocol. */
 async function rowsOf(protocol: string): Promise<MethodRow[]> {
   const folder = new URL(`../../src/protocols/${protocol}/service/`, import.meta.url);
-  const files = readdirSync(folder).filter((file) => file.endsWith("-methods.js"));
+  const files = readdirSync(folder).filter((file) => file.endsWith("-methods.ts"));
   const modules: Record<string, readonly MethodRow[]>[] = await Promise.all(
     files.map((file) => import(new URL(file, folder).href)),
   );

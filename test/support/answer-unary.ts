@@ -1,5 +1,5 @@
 import type * as grpc from "@grpc/grpc-js";
-import { toServiceError } from "../../src/wire/status.js";
+import { toServiceError } from "../../src/wire/status.ts";
 
 /** Returns a handler that answers with the result or the error of `answer`. */
 export const answerUnary =

@@ -1,6 +1,6 @@
-import { plainHeader, type RecordBatchHeader } from "../../src/base/records/record-batch.js";
-import type { OfferedBatch } from "../../src/core/broker/data-plane-port.js";
-import { RecordsEncoder } from "../../src/wire/codecs/records-codec.js";
+import { plainHeader, type RecordBatchHeader } from "../../src/base/records/record-batch.ts";
+import type { OfferedBatch } from "../../src/core/broker/data-plane-port.ts";
+import { RecordsEncoder } from "../../src/wire/codecs/records-codec.ts";
 
 export const BASE_TIMESTAMP_MS = 1_700_000_000_000;
 

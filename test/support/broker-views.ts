@@ -1,5 +1,5 @@
-import type { BrokerView } from "../../src/client/admin/merge-views.js";
-import type { BrokerDescription, ClusterDescription } from "../../src/client/index.js";
+import type { BrokerView } from "../../src/client/admin/merge-views.ts";
+import type { BrokerDescription, ClusterDescription } from "../../src/client/index.ts";
 
 /** Returns the view of a broker that reaches the brokers `reached`. Each other one has two incomplete replicas. */
 export function viewOf(

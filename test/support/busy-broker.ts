@@ -1,6 +1,6 @@
-import type { Lane } from "../../src/base/scheduler/scheduler.js";
-import { SLICE_MS } from "../../src/base/scheduler/turns.js";
-import type { FakeClock } from "./fake-clock.js";
+import type { Lane } from "../../src/base/scheduler/scheduler.ts";
+import { SLICE_MS } from "../../src/base/scheduler/turns.ts";
+import type { FakeClock } from "./fake-clock.ts";
 
 /**
  * Uses up the slices of the lane's scheduler, so that all further steps wait until the returned function is called.

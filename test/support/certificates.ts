@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { createAuthority, createKey, type Holder, issueCertificate } from "../../src/cli/certs/certificate.js";
+import { createAuthority, createKey, type Holder, issueCertificate } from "../../src/cli/certs/certificate.ts";
 
 const DAY_MS = 86_400_000;
 

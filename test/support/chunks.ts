@@ -8,7 +8,7 @@ const FOLDER = resolve("dist/package");
 
 /** Returns the modules in a chunk, as paths below `src` without an ending. */
 export const modulesIn = (chunk: string): string[] =>
-  [...readFileSync(chunk, "utf8").matchAll(/^\/\/ dist\/src\/(.+)\.js$/gm)].map(([, path = ""]) => path);
+  [...readFileSync(chunk, "utf8").matchAll(/^\/\/ src\/(.+)\.ts$/gm)].map(([, path = ""]) => path);
 
 /** Returns the absolute path of the chunk that contains a module. */
 export function chunkWith(module: string): string {

@@ -4,13 +4,13 @@ import { get } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { untilComplete } from "../../src/cli/status/until-complete.js";
-import type { Quire } from "../../src/client/index.js";
-import { allListeners, listeners } from "../../src/node/settings.js";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { makeCertificates } from "./certificates.js";
-import { InProcessCluster, STEADY_LEADERS } from "./in-process-cluster.js";
-import { until, WAIT_MS_MAX } from "./until.js";
+import { untilComplete } from "../../src/cli/status/until-complete.ts";
+import type { Quire } from "../../src/client/index.ts";
+import { allListeners, listeners } from "../../src/node/settings.ts";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { makeCertificates } from "./certificates.ts";
+import { InProcessCluster, STEADY_LEADERS } from "./in-process-cluster.ts";
+import { until, WAIT_MS_MAX } from "./until.ts";
 
 export interface Certificate {
   readonly cert: Buffer;

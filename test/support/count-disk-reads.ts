@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import type { Replica } from "../../src/core/replica/replica-ports.js";
+import type { Replica } from "../../src/core/replica/replica-ports.ts";
 
 /**
  * Makes a log in memory behave as if all its entries were only on disk, and counts the calls of `read` and the entries

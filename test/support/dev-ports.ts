@@ -1,4 +1,4 @@
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
 
 const DISTANCE = 100;
 const BROKERS = 3;

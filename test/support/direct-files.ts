@@ -4,8 +4,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { nodeFiles } from "../../src/core/storage/disk/node-files.js";
-import { type OpenFile, writeFully } from "../../src/core/storage/files.js";
+import { nodeFiles } from "../../src/core/storage/disk/node-files.ts";
+import { type OpenFile, writeFully } from "../../src/core/storage/files.ts";
 
 /** O_ACCMODE, which Node does not name. */
 const ACCESS = 3;

@@ -1,8 +1,8 @@
-import type { AccessAdmin, AccessChange, AccessCommand } from "../../src/core/cluster/access-info.js";
-import { LocalAccess } from "../../src/core/cluster/local-access.js";
-import { Access } from "../../src/core/cluster/metadata/access.js";
-import type { MetadataChange } from "../../src/core/cluster/metadata/metadata-change.js";
-import { type ApplyContext, NO_CHANGE } from "../../src/core/cluster/metadata/metadata-section.js";
+import type { AccessAdmin, AccessChange, AccessCommand } from "../../src/core/cluster/access-info.ts";
+import { LocalAccess } from "../../src/core/cluster/local-access.ts";
+import { Access } from "../../src/core/cluster/metadata/access.ts";
+import type { MetadataChange } from "../../src/core/cluster/metadata/metadata-change.ts";
+import { type ApplyContext, NO_CHANGE } from "../../src/core/cluster/metadata/metadata-section.ts";
 
 /** Users, rules and quotas that a test changes with `apply`, without a replicated log. Watchers are called at once. */
 export class FakeAccess extends LocalAccess implements AccessAdmin {

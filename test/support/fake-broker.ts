@@ -2,7 +2,7 @@
  * Brokers for tests of the client library. They use real gRPC connections and keep their records in arrays.
  */
 import * as grpc from "@grpc/grpc-js";
-import { QuireError } from "../../src/base/errors.js";
+import { QuireError } from "../../src/base/errors.ts";
 import type {
   ListGroupsRequest,
   MetadataMessage,
@@ -10,7 +10,7 @@ import type {
   ResetOffsetsRequest,
   TopicMessage,
   WatchMetadataResponse,
-} from "../../src/wire/generated/messages.js";
+} from "../../src/wire/generated/messages.ts";
 import type {
   Init,
   ProduceBatch,
@@ -18,8 +18,8 @@ import type {
   ProduceResult,
   RecordBatch,
   StatusMessage,
-} from "../../src/wire/messages/messages.js";
-import type { Handlers } from "../../src/wire/method.js";
+} from "../../src/wire/messages/messages.ts";
+import type { Handlers } from "../../src/wire/method.ts";
 import {
   adminService,
   clusterService,
@@ -27,12 +27,12 @@ import {
   groupService,
   produceService,
   statisticsService,
-} from "../../src/wire/services.js";
-import { fromStatus, toServiceError, toStatus } from "../../src/wire/status.js";
-import { answerUnary } from "./answer-unary.js";
-import { FakeCluster, type FakeNode, offsetOf } from "./fake-cluster.js";
-import { FakeSubscriptions } from "./fake-subscriptions.js";
-import { TcpProxy } from "./tcp-proxy.js";
+} from "../../src/wire/services.ts";
+import { fromStatus, toServiceError, toStatus } from "../../src/wire/status.ts";
+import { answerUnary } from "./answer-unary.ts";
+import { FakeCluster, type FakeNode, offsetOf } from "./fake-cluster.ts";
+import { FakeSubscriptions } from "./fake-subscriptions.ts";
+import { TcpProxy } from "./tcp-proxy.ts";
 
 /** Starts a cluster. `stop` ends its brokers. */
 export async function startFakeCluster(brokers = 3): Promise<{ cluster: FakeCluster; stop: () => Promise<void> }> {

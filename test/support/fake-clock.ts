@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../../src/base/ports.js";
+import type { Clock, Timer } from "../../src/base/ports.ts";
 
 interface PendingTimer {
   atMs: number;

@@ -1,24 +1,24 @@
 /** The shared state of fake brokers: topics with their records and leaders, and the faults that a test wants. */
 
-import { QuireError } from "../../src/base/errors.js";
-import type { Growth } from "../../src/base/topics/growth.js";
-import { RecordsCursor } from "../../src/wire/codecs/records-codec.js";
+import { QuireError } from "../../src/base/errors.ts";
+import type { Growth } from "../../src/base/topics/growth.ts";
+import { RecordsCursor } from "../../src/wire/codecs/records-codec.ts";
 import type {
   BrokerMetadataMessage,
   MetadataMessage,
   TopicMetadataMessage,
-} from "../../src/wire/generated/messages.js";
-import { growthMessages } from "../../src/wire/messages/admin-messages.js";
+} from "../../src/wire/generated/messages.ts";
+import { growthMessages } from "../../src/wire/messages/admin-messages.ts";
 import {
   NamedPosition,
   type PartitionLeaderMessage,
   type PositionMessage,
   type ProduceBatch,
   type RecordBatch,
-} from "../../src/wire/messages/messages.js";
-import { FakeGroups } from "./fake-groups.js";
-import { FakeStatistics } from "./fake-statistics.js";
-import type { TcpProxy } from "./tcp-proxy.js";
+} from "../../src/wire/messages/messages.ts";
+import { FakeGroups } from "./fake-groups.ts";
+import { FakeStatistics } from "./fake-statistics.ts";
+import type { TcpProxy } from "./tcp-proxy.ts";
 
 /** One fake broker. Fields that can be written change its behaviour. */
 export interface FakeNode {

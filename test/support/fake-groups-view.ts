@@ -1,4 +1,4 @@
-import { nodeId, type ReplicaSetId } from "../../src/base/ids.js";
+import { nodeId, type ReplicaSetId } from "../../src/base/ids.ts";
 import type {
   GroupChange,
   GroupInfo,
@@ -7,8 +7,8 @@ import type {
   GroupsAdmin,
   GroupsView,
   GroupVersion,
-} from "../../src/core/cluster/group-info.js";
-import { applyGroupChange } from "../../src/core/cluster/metadata/group-change.js";
+} from "../../src/core/cluster/group-info.ts";
+import { applyGroupChange } from "../../src/core/cluster/metadata/group-change.ts";
 
 const memberOf = (memberId: string): GroupMemberInfo => ({
   memberId,

@@ -2,8 +2,8 @@
  * Consumer groups of a fake cluster, for tests of the client's consumers. All groups have one coordinator, and offsets
  * are kept in a map.
  */
-import { QuireError } from "../../src/base/errors.js";
-import type { PartitionWait } from "../../src/base/topics/partition-wait.js";
+import { QuireError } from "../../src/base/errors.ts";
+import type { PartitionWait } from "../../src/base/topics/partition-wait.ts";
 import type {
   CommitAnswerMessage,
   CommitOffsetsRequest,
@@ -19,13 +19,13 @@ import type {
   ResetAnswerMessage,
   ResetOffsetsRequest,
   ResetOffsetsResponse,
-} from "../../src/wire/generated/messages.js";
-import { AssignmentStrategyCode, GroupStateCode } from "../../src/wire/messages/group-messages.js";
-import type { Init } from "../../src/wire/messages/messages.js";
-import type { Handlers } from "../../src/wire/method.js";
-import type { groupService } from "../../src/wire/services.js";
-import { toServiceError, toStatus } from "../../src/wire/status.js";
-import type { FakeCluster, FakeNode } from "./fake-cluster.js";
+} from "../../src/wire/generated/messages.ts";
+import { AssignmentStrategyCode, GroupStateCode } from "../../src/wire/messages/group-messages.ts";
+import type { Init } from "../../src/wire/messages/messages.ts";
+import type { Handlers } from "../../src/wire/method.ts";
+import type { groupService } from "../../src/wire/services.ts";
+import { toServiceError, toStatus } from "../../src/wire/status.ts";
+import type { FakeCluster, FakeNode } from "./fake-cluster.ts";
 
 type JoinCall = Parameters<Handlers<typeof groupService>["Join"]>[0];
 

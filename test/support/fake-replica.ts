@@ -1,4 +1,4 @@
-import { QuireError } from "../../src/base/errors.js";
+import { QuireError } from "../../src/base/errors.ts";
 import {
   type LogIndex,
   logIndex,
@@ -9,15 +9,15 @@ import {
   replicaId,
   type Term,
   term,
-} from "../../src/base/ids.js";
-import { endOffsetOf, type Frame } from "../../src/base/records/frame.js";
-import type { RecordBatchHeader } from "../../src/base/records/record-batch.js";
-import { decodeTrimEntry } from "../../src/core/broker/formats/trim-entry.js";
-import { GroupOffsetTable } from "../../src/core/broker/group-offsets/group-offset-table.js";
-import { PartitionState } from "../../src/core/broker/partition/partition-state.js";
-import { ProducerTable } from "../../src/core/broker/producers/producer-table.js";
-import type { Configuration, Role } from "../../src/core/consensus/types.js";
-import { Leadership } from "../../src/core/replica/leadership.js";
+} from "../../src/base/ids.ts";
+import { endOffsetOf, type Frame } from "../../src/base/records/frame.ts";
+import type { RecordBatchHeader } from "../../src/base/records/record-batch.ts";
+import { decodeTrimEntry } from "../../src/core/broker/formats/trim-entry.ts";
+import { GroupOffsetTable } from "../../src/core/broker/group-offsets/group-offset-table.ts";
+import { PartitionState } from "../../src/core/broker/partition/partition-state.ts";
+import { ProducerTable } from "../../src/core/broker/producers/producer-table.ts";
+import type { Configuration, Role } from "../../src/core/consensus/types.ts";
+import { Leadership } from "../../src/core/replica/leadership.ts";
 import {
   type Committed,
   EntryKind,
@@ -25,10 +25,10 @@ import {
   type Placed,
   type Proposal,
   type Replica,
-} from "../../src/core/replica/replica-ports.js";
-import { installedModules } from "../../src/installed/state.js";
-import { batchOf, headerOf } from "./batches.js";
-import { version1Frame } from "./frames.js";
+} from "../../src/core/replica/replica-ports.ts";
+import { installedModules } from "../../src/installed/state.ts";
+import { batchOf, headerOf } from "./batches.ts";
+import { version1Frame } from "./frames.ts";
 
 const NO_BATCH: RecordBatchHeader = { ...headerOf(batchOf(["x"])), recordCount: 0 };
 

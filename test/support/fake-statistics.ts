@@ -5,11 +5,11 @@ import type {
   ListTopicStatisticsRequest,
   QueueStatisticsMessage,
   TopicStatisticsMessage,
-} from "../../src/wire/generated/messages.js";
-import type { Init } from "../../src/wire/messages/messages.js";
-import type { Handlers } from "../../src/wire/method.js";
-import type { statisticsService } from "../../src/wire/services.js";
-import { answerUnary } from "./answer-unary.js";
+} from "../../src/wire/generated/messages.ts";
+import type { Init } from "../../src/wire/messages/messages.ts";
+import type { Handlers } from "../../src/wire/method.ts";
+import type { statisticsService } from "../../src/wire/services.ts";
+import { answerUnary } from "./answer-unary.ts";
 
 /** The statistics that all fake brokers report. Lists are returned in the given order. */
 export class FakeStatistics {

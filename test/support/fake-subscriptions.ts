@@ -1,9 +1,9 @@
-import { QuireError } from "../../src/base/errors.js";
-import type { PartitionLeaderMessage, RecordBatch, SubscribeRequest } from "../../src/wire/messages/messages.js";
-import type { Handlers } from "../../src/wire/method.js";
-import type { fetchService } from "../../src/wire/services.js";
-import { toStatus } from "../../src/wire/status.js";
-import { type FakeNode, offsetOf } from "./fake-cluster.js";
+import { QuireError } from "../../src/base/errors.ts";
+import type { PartitionLeaderMessage, RecordBatch, SubscribeRequest } from "../../src/wire/messages/messages.ts";
+import type { Handlers } from "../../src/wire/method.ts";
+import type { fetchService } from "../../src/wire/services.ts";
+import { toStatus } from "../../src/wire/status.ts";
+import { type FakeNode, offsetOf } from "./fake-cluster.ts";
 
 interface Subscription {
   readonly topic: string;

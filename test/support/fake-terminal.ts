@@ -1,5 +1,5 @@
 import { stripVTControlCharacters } from "node:util";
-import type { Terminal } from "../../src/cli/live/terminal.js";
+import type { Terminal } from "../../src/cli/live/terminal.ts";
 
 /** A terminal that keeps what is on its screen, and whose keys the test presses. */
 export class FakeTerminal implements Terminal {

@@ -1,9 +1,9 @@
-import type { DiskHealth } from "../../src/base/cluster/disk-health.js";
-import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
-import { type NodeId, nodeId, type ReplicaSetId, replicaId, replicaSetId, term } from "../../src/base/ids.js";
-import { MIB } from "../../src/base/limits.js";
-import { ProtocolSections } from "../../src/core/cluster/metadata/protocol-sections.js";
-import type { SectionKey } from "../../src/core/cluster/metadata/section-key.js";
+import type { DiskHealth } from "../../src/base/cluster/disk-health.ts";
+import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../src/base/feature-level.ts";
+import { type NodeId, nodeId, type ReplicaSetId, replicaId, replicaSetId, term } from "../../src/base/ids.ts";
+import { MIB } from "../../src/base/limits.ts";
+import { ProtocolSections } from "../../src/core/cluster/metadata/protocol-sections.ts";
+import type { SectionKey } from "../../src/core/cluster/metadata/section-key.ts";
 import type {
   BrokerInfo,
   ClusterView,
@@ -12,9 +12,9 @@ import type {
   TopicInfo,
   TopicPartition,
   ViewChange,
-} from "../../src/core/cluster/view.js";
-import { installedSections } from "../../src/installed/state.js";
-import { FakeAccess } from "./fake-access.js";
+} from "../../src/core/cluster/view.ts";
+import { installedSections } from "../../src/installed/state.ts";
+import { FakeAccess } from "./fake-access.ts";
 
 export const brokerAt = (id: number, address: string): BrokerInfo => ({
   nodeId: nodeId(id),

@@ -1,9 +1,9 @@
-import { DiskImage, type Fault } from "../../src/testing/disk/disk-image.js";
-import { type Call, type Done, ImageFiles, type Operation, perform } from "../../src/testing/disk/image-files.js";
-import type { Below } from "../../src/testing/disk/inode.js";
+import { DiskImage, type Fault } from "../../src/testing/disk/disk-image.ts";
+import { type Call, type Done, ImageFiles, type Operation, perform } from "../../src/testing/disk/image-files.ts";
+import type { Below } from "../../src/testing/disk/inode.ts";
 
-export type { Fault } from "../../src/testing/disk/disk-image.js";
-export type { Operation } from "../../src/testing/disk/image-files.js";
+export type { Fault } from "../../src/testing/disk/disk-image.ts";
+export type { Operation } from "../../src/testing/disk/image-files.ts";
 
 const BOOT_ID = "/proc/sys/kernel/random/boot_id";
 

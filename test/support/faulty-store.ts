@@ -1,7 +1,7 @@
-import type { LogIndex, ReplicaSetId } from "../../src/base/ids.js";
-import type { HardState } from "../../src/core/consensus/types.js";
-import type { PageChange, ReplicaRecord, ReplicaStore, Snapshot } from "../../src/core/storage/replica-store.js";
-import type { MemoryStore } from "./memory-store.js";
+import type { LogIndex, ReplicaSetId } from "../../src/base/ids.ts";
+import type { HardState } from "../../src/core/consensus/types.ts";
+import type { PageChange, ReplicaRecord, ReplicaStore, Snapshot } from "../../src/core/storage/replica-store.ts";
+import type { MemoryStore } from "./memory-store.ts";
 
 /**
  * The replica store of one process. Writes reach the disk one after the other, each in a later turn, and are then

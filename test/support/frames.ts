@@ -1,8 +1,8 @@
-import { crc32 } from "../../src/base/algorithms/crc32.js";
-import { logIndex, offset, term } from "../../src/base/ids.js";
-import { EntryKind, type EntryKindCode } from "../../src/base/records/entry-kind.js";
-import { bodyFormatOf, type Frame } from "../../src/base/records/frame.js";
-import { plainHeader, type RecordIndex } from "../../src/base/records/record-batch.js";
+import { crc32 } from "../../src/base/algorithms/crc32.ts";
+import { logIndex, offset, term } from "../../src/base/ids.ts";
+import { EntryKind, type EntryKindCode } from "../../src/base/records/entry-kind.ts";
+import { bodyFormatOf, type Frame } from "../../src/base/records/frame.ts";
+import { plainHeader, type RecordIndex } from "../../src/base/records/record-batch.ts";
 
 /** The versions of generated frames. `mixed`: by turns version 1, version 2, and version 2 with a record index. */
 export type FrameVersions = "version 1" | "mixed";

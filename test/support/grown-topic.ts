@@ -1,6 +1,6 @@
 /** Topics with a backlog on both sides of their fences. */
-import { partitionOfKey } from "../../src/base/algorithms/murmur2.js";
-import type { Topic } from "../../src/client/index.js";
+import { partitionOfKey } from "../../src/base/algorithms/murmur2.ts";
+import type { Topic } from "../../src/client/index.ts";
 
 export interface Numbered {
   readonly key: string;

@@ -1,7 +1,7 @@
 /** Grows topics in a cluster that runs in this process, and holds a growth at one of its steps. */
-import { QuireError } from "../../src/base/errors.js";
-import type { Topic, TopicDescription } from "../../src/client/index.js";
-import { LocalDataPlane } from "../../src/core/broker/data-plane.js";
+import { QuireError } from "../../src/base/errors.ts";
+import type { Topic, TopicDescription } from "../../src/client/index.ts";
+import { LocalDataPlane } from "../../src/core/broker/data-plane.ts";
 
 type Growable = Pick<Topic<unknown>, "name" | "update">;
 

@@ -23,7 +23,7 @@ export interface RunOptions {
 
 /** Returns the fenced blocks of a page, also those in lists. `page` is relative to the root of the project. */
 export function blocksOf(page: string): Block[] {
-  const text = readFileSync(new URL(`../../../${page}`, import.meta.url), "utf8").replaceAll("\r\n", "\n");
+  const text = readFileSync(new URL(`../../${page}`, import.meta.url), "utf8").replaceAll("\r\n", "\n");
   return [...text.matchAll(/^( *)```(\w*)\n(.*?)^\1```/gms)].map(([, indent = "", language = "", code = ""]) => ({
     language: language === "js" ? "ts" : language,
     code: code.replaceAll(new RegExp(`^${indent}`, "gm"), ""),

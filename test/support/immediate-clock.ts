@@ -1,5 +1,5 @@
-import type { Clock } from "../../src/base/ports.js";
-import { systemClock } from "../../src/base/system-ports.js";
+import type { Clock } from "../../src/base/ports.ts";
+import { systemClock } from "../../src/base/system-ports.ts";
 
 /** Returns a clock whose timers all fire in the next turn of the event loop. */
 export const createImmediateClock = (): Clock => ({

@@ -1,4 +1,4 @@
-import type { BackgroundLane } from "../../src/base/scheduler/scheduler.js";
+import type { BackgroundLane } from "../../src/base/scheduler/scheduler.ts";
 
 /** The lane of a broker that always has time, for tests that move a clock without letting the event loop turn. */
 export const immediateLane: BackgroundLane = {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { parseArgs } from "node:util";
-import { QuireError } from "../../src/base/errors.js";
-import { holdProcess } from "../../src/base/system-ports.js";
-import { type ServerConsole, startServerConsole } from "../../src/cli/local/server-console.js";
-import { resolveBrokerSettings } from "../../src/cli/options/broker-settings.js";
-import { type RunningBroker, startBroker } from "../../src/node/broker.js";
-import { settingNames } from "../../src/node/settings.js";
-import { flagOf } from "../../src/server/config/settings.js";
-import { createLogger } from "../../src/server/observe/logger.js";
+import { QuireError } from "../../src/base/errors.ts";
+import { holdProcess } from "../../src/base/system-ports.ts";
+import { type ServerConsole, startServerConsole } from "../../src/cli/local/server-console.ts";
+import { resolveBrokerSettings } from "../../src/cli/options/broker-settings.ts";
+import { type RunningBroker, startBroker } from "../../src/node/broker.ts";
+import { settingNames } from "../../src/node/settings.ts";
+import { flagOf } from "../../src/server/config/settings.ts";
+import { createLogger } from "../../src/server/observe/logger.ts";
 
 const FLAGS = Object.fromEntries(
   ["config", ...settingNames.map(flagOf)].map((flag) => [flag, { type: "string" as const }]),

@@ -3,10 +3,10 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { type ConnectOptions, connect, type Quire } from "quiremq";
-import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { InProcessBroker, type LogLine } from "./in-process-broker.js";
-import { WAIT_MS_MAX } from "./until.js";
+import { untilClusterComplete } from "../../src/cli/status/until-complete.ts";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { InProcessBroker, type LogLine } from "./in-process-broker.ts";
+import { WAIT_MS_MAX } from "./until.ts";
 
 export interface ClusterOptions {
   /** Default: 3. */

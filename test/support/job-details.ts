@@ -1,7 +1,7 @@
-import type { DetailsPage } from "../../src/core/broker/backup/details/details-page.js";
-import type { CopiedFlowJob } from "../../src/core/broker/queues/flows/flow-copy.js";
-import type { JobEnd } from "../../src/core/broker/queues/flows/flow-job.js";
-import { FinishedPage } from "../../src/core/broker/queues/results/finished-page.js";
+import type { DetailsPage } from "../../src/core/broker/backup/details/details-page.ts";
+import type { CopiedFlowJob } from "../../src/core/broker/queues/flows/flow-copy.ts";
+import type { JobEnd } from "../../src/core/broker/queues/flows/flow-job.ts";
+import { FinishedPage } from "../../src/core/broker/queues/results/finished-page.ts";
 
 export const END: JobEnd = { state: "done", version: 1, offset: 3, jobId: "c", result: "Nw==", error: "" };
 const link = {

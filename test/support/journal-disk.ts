@@ -1,27 +1,27 @@
 import assert from "node:assert/strict";
 import { basename } from "node:path";
-import { logIndex, replicaId, replicaSetId } from "../../src/base/ids.js";
-import { type Clock, noOpMetrics } from "../../src/base/ports.js";
-import type { Frame } from "../../src/base/records/frame.js";
-import { Scheduler } from "../../src/base/scheduler/scheduler.js";
-import { RetryingFiles } from "../../src/core/storage/disk/retrying-files.js";
+import { logIndex, replicaId, replicaSetId } from "../../src/base/ids.ts";
+import { type Clock, noOpMetrics } from "../../src/base/ports.ts";
+import type { Frame } from "../../src/base/records/frame.ts";
+import { Scheduler } from "../../src/base/scheduler/scheduler.ts";
+import { RetryingFiles } from "../../src/core/storage/disk/retrying-files.ts";
 import {
   JOURNAL_LIMITS,
   type Journal,
   type JournalLimits,
   openJournal,
-} from "../../src/core/storage/journal/journal.js";
-import type { Log } from "../../src/core/storage/log.js";
-import { NOTE_DELAY_MS } from "../../src/core/storage/note-file.js";
-import type { ReplicaRecord } from "../../src/core/storage/replica-store.js";
-import { type EndNote, LogEnds } from "../../src/core/storage/segments/log-ends.js";
-import { SharedFolder } from "../../src/core/storage/shared-folder.js";
-import { SmallLogs } from "../../src/core/storage/small/small-logs.js";
-import type { Below } from "../../src/testing/disk/inode.js";
-import { FakeClock } from "./fake-clock.js";
-import { FaultyFiles } from "./faulty-files.js";
-import { MemoryStore } from "./memory-store.js";
-import { openTestLog, type TestLog, type TestLogOptions } from "./storage-log.js";
+} from "../../src/core/storage/journal/journal.ts";
+import type { Log } from "../../src/core/storage/log.ts";
+import { NOTE_DELAY_MS } from "../../src/core/storage/note-file.ts";
+import type { ReplicaRecord } from "../../src/core/storage/replica-store.ts";
+import { type EndNote, LogEnds } from "../../src/core/storage/segments/log-ends.ts";
+import { SharedFolder } from "../../src/core/storage/shared-folder.ts";
+import { SmallLogs } from "../../src/core/storage/small/small-logs.ts";
+import type { Below } from "../../src/testing/disk/inode.ts";
+import { FakeClock } from "./fake-clock.ts";
+import { FaultyFiles } from "./faulty-files.ts";
+import { MemoryStore } from "./memory-store.ts";
+import { openTestLog, type TestLog, type TestLogOptions } from "./storage-log.ts";
 
 export const JOURNAL_FOLDER = "/data/journal";
 const ENDS_FOLDER = "/data/logs";

@@ -1,15 +1,15 @@
 /** Journal files that are written by a test instead of a journal. */
-import type { Frame } from "../../src/base/records/frame.js";
-import { writeFile } from "../../src/core/storage/files.js";
+import type { Frame } from "../../src/base/records/frame.ts";
+import { writeFile } from "../../src/core/storage/files.ts";
 import {
   encodeFileHeader,
   encodeGroup,
   type JournalFileHeader,
   type JournalPart,
-} from "../../src/core/storage/journal/journal-codec.js";
-import { journalName } from "../../src/core/storage/journal/journal-list.js";
-import type { FaultyFiles } from "./faulty-files.js";
-import { JOURNAL_FOLDER, recordOf } from "./journal-disk.js";
+} from "../../src/core/storage/journal/journal-codec.ts";
+import { journalName } from "../../src/core/storage/journal/journal-list.ts";
+import type { FaultyFiles } from "./faulty-files.ts";
+import { JOURNAL_FOLDER, recordOf } from "./journal-disk.ts";
 
 const GROUP_BYTES_MAX = 100_000;
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import type { Quire } from "../../src/client/index.js";
-import { MetadataClient } from "../../src/protocols/kafka/tools/wire-client/generated/metadata.js";
+import type { Quire } from "../../src/client/index.ts";
+import { MetadataClient } from "../../src/protocols/kafka/tools/wire-client/generated/metadata.ts";
 import {
   KafkaConnection,
   type KafkaConnectionOptions,
-} from "../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
-import { TestCluster } from "../system/test-cluster.js";
-import { type ClusterOptions, InProcessCluster } from "./in-process-cluster.js";
-import { until, WAIT_MS_MAX } from "./until.js";
+} from "../../src/protocols/kafka/tools/wire-client/kafka-connection.ts";
+import { TestCluster } from "../system/test-cluster.ts";
+import { type ClusterOptions, InProcessCluster } from "./in-process-cluster.ts";
+import { until, WAIT_MS_MAX } from "./until.ts";
 
 /**
  * Brokers that listen for Kafka clients on free ports. Topics are not created automatically without

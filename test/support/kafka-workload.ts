@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { QuireError } from "../../src/base/errors.js";
-import { FetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
-import { InitProducerIdClient } from "../../src/protocols/kafka/tools/wire-client/generated/init-producer-id.js";
-import { ProduceClient } from "../../src/protocols/kafka/tools/wire-client/generated/produce.js";
-import { commitGroupOffsets, fetchGroupOffsets } from "../../src/protocols/kafka/tools/wire-client/group-offsets.js";
-import type { KafkaAccess } from "../../src/protocols/kafka/tools/wire-client/kafka-brokers.js";
-import { KafkaCluster, type KafkaPartition } from "../../src/protocols/kafka/tools/wire-client/kafka-cluster.js";
-import { succeeded } from "../../src/protocols/kafka/tools/wire-client/kafka-error.js";
-import { kafkaBatch, kafkaRecord, recordsOfKafkaBatch } from "./kafka-records.js";
+import { QuireError } from "../../src/base/errors.ts";
+import { FetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
+import { InitProducerIdClient } from "../../src/protocols/kafka/tools/wire-client/generated/init-producer-id.ts";
+import { ProduceClient } from "../../src/protocols/kafka/tools/wire-client/generated/produce.ts";
+import { commitGroupOffsets, fetchGroupOffsets } from "../../src/protocols/kafka/tools/wire-client/group-offsets.ts";
+import type { KafkaAccess } from "../../src/protocols/kafka/tools/wire-client/kafka-brokers.ts";
+import { KafkaCluster, type KafkaPartition } from "../../src/protocols/kafka/tools/wire-client/kafka-cluster.ts";
+import { succeeded } from "../../src/protocols/kafka/tools/wire-client/kafka-error.ts";
+import { kafkaBatch, kafkaRecord, recordsOfKafkaBatch } from "./kafka-records.ts";
 
 const TIMEOUT_MS = 2_000;
 const BATCHES_IN_FLIGHT = 3;

@@ -1,5 +1,5 @@
-import { partitionOfKey } from "../../src/base/algorithms/murmur2.js";
-import type { Topic } from "../../src/client/index.js";
+import { partitionOfKey } from "../../src/base/algorithms/murmur2.ts";
+import type { Topic } from "../../src/client/index.ts";
 
 /** Returns the first of the keys `PREFIX0`, `PREFIX1` and so on that belongs to a partition among `count`. */
 export function keyOf(partition: number, count: number, prefix = "k"): string {

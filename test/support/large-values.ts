@@ -1,6 +1,6 @@
 import { createCipheriv } from "node:crypto";
-import { crc32 } from "../../src/base/algorithms/crc32.js";
-import { limits, MIB } from "../../src/base/limits.js";
+import { crc32 } from "../../src/base/algorithms/crc32.ts";
+import { limits, MIB } from "../../src/base/limits.ts";
 
 export const LARGE_TOPIC = { settings: { recordBytesMax: limits.largeRecordBytes } } as const;
 

@@ -2,7 +2,7 @@ import { fileURLToPath } from "node:url";
 import { loadSync, type PackageDefinition } from "@grpc/proto-loader";
 
 /** The folder `proto/` of the package. */
-export const protoRoot = fileURLToPath(new URL("../../../proto", import.meta.url));
+export const protoRoot = fileURLToPath(new URL("../../proto", import.meta.url));
 
 /** The files of the public protocol, relative to `protoRoot`. */
 export const publicProtoFiles = [

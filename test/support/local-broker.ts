@@ -1,22 +1,22 @@
 import type { TestContext } from "node:test";
-import { QuireError } from "../../src/base/errors.js";
-import type { ReplicaSetId } from "../../src/base/ids.js";
-import { KIB, MIB } from "../../src/base/limits.js";
-import { type Clock, noOpMetrics, silentLogger } from "../../src/base/ports.js";
-import { Scheduler } from "../../src/base/scheduler/scheduler.js";
-import { systemClock, systemRandom } from "../../src/base/system-ports.js";
-import { LocalDataPlane } from "../../src/core/broker/data-plane.js";
-import { GroupCoordinator } from "../../src/core/broker/groups/group-coordinator.js";
-import type { ClusterAdmin, TopicChange, TopicPartition, TopicRequest } from "../../src/core/cluster/view.js";
-import type { LocalBroker } from "../../src/server/routing/routing.js";
-import { FakeGroupsView } from "./fake-groups-view.js";
-import { leadershipOf } from "./fake-leadership.js";
-import { FakeReplica } from "./fake-replica.js";
-import { FakeView } from "./fake-view.js";
-import { immediateLane } from "./immediate-lane.js";
-import { noOperationsAdmin } from "./no-operations.js";
-import { noQueues, noQueuesAdmin } from "./no-queues.js";
-import { wallTime } from "./wall-time.js";
+import { QuireError } from "../../src/base/errors.ts";
+import type { ReplicaSetId } from "../../src/base/ids.ts";
+import { KIB, MIB } from "../../src/base/limits.ts";
+import { type Clock, noOpMetrics, silentLogger } from "../../src/base/ports.ts";
+import { Scheduler } from "../../src/base/scheduler/scheduler.ts";
+import { systemClock, systemRandom } from "../../src/base/system-ports.ts";
+import { LocalDataPlane } from "../../src/core/broker/data-plane.ts";
+import { GroupCoordinator } from "../../src/core/broker/groups/group-coordinator.ts";
+import type { ClusterAdmin, TopicChange, TopicPartition, TopicRequest } from "../../src/core/cluster/view.ts";
+import type { LocalBroker } from "../../src/server/routing/routing.ts";
+import { FakeGroupsView } from "./fake-groups-view.ts";
+import { leadershipOf } from "./fake-leadership.ts";
+import { FakeReplica } from "./fake-replica.ts";
+import { FakeView } from "./fake-view.ts";
+import { immediateLane } from "./immediate-lane.ts";
+import { noOperationsAdmin } from "./no-operations.ts";
+import { noQueues, noQueuesAdmin } from "./no-queues.ts";
+import { wallTime } from "./wall-time.ts";
 
 /** Records the calls of a controller. A test sets the answers. */
 export class FakeAdmin implements ClusterAdmin {

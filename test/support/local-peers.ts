@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
-import { type DialPipe, Peers } from "../../src/server/routing/peers/peers.js";
-import { FakeClock } from "./fake-clock.js";
-import { FakeView } from "./fake-view.js";
+import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.ts";
+import { type DialPipe, Peers } from "../../src/server/routing/peers/peers.ts";
+import { FakeClock } from "./fake-clock.ts";
+import { FakeView } from "./fake-view.ts";
 
 export const noPipes: DialPipe = () => assert.fail("this broker opens no streams to others");
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { KIB, MIB, writeLimits } from "../../src/base/limits.js";
-import type { WriterSettings } from "../../src/server/routing/streams/write/writer.js";
+import { KIB, MIB, writeLimits } from "../../src/base/limits.ts";
+import type { WriterSettings } from "../../src/server/routing/streams/write/writer.ts";
 
 /** The settings of a broker that writes only to partitions that it leads. */
 export const localWrites: WriterSettings = {

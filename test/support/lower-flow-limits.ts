@@ -1,5 +1,5 @@
 import type { TestContext } from "node:test";
-import { flowLimits } from "../../src/base/queues/flow-link.js";
+import { flowLimits } from "../../src/base/queues/flow-link.ts";
 
 /**
  * Reaching the real limits would take minutes. Reaches only brokers that run the modules of `src` in this process, and

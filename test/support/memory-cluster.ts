@@ -1,7 +1,7 @@
-import type { Queue, QueueDescription } from "../../src/client/index.js";
-import { startTestCluster, type TestClusterOptions } from "../../src/testing/index.js";
-import { untilQueue } from "../system/queue-workload.js";
-import { until } from "./until.js";
+import type { Queue, QueueDescription } from "../../src/client/index.ts";
+import { startTestCluster, type TestClusterOptions } from "../../src/testing/index.ts";
+import { untilQueue } from "../system/queue-workload.ts";
+import { until } from "./until.ts";
 
 const STEP_MS = 250;
 

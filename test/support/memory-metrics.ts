@@ -1,6 +1,6 @@
-import type { LabelValues, MetricName } from "../../src/base/metrics/metrics.js";
-import type { Counter, Histogram, Metrics } from "../../src/base/ports.js";
-import type { installedMetrics } from "../../src/installed/metrics.js";
+import type { LabelValues, MetricName } from "../../src/base/metrics/metrics.ts";
+import type { Counter, Histogram, Metrics } from "../../src/base/ports.ts";
+import type { installedMetrics } from "../../src/installed/metrics.ts";
 
 type Table = typeof installedMetrics;
 type Report<Name extends keyof Table> = (value: number, labels: LabelValues<Name, Table>) => void;

@@ -1,7 +1,7 @@
-import type { LogIndex, ReplicaSetId } from "../../src/base/ids.js";
-import { term } from "../../src/base/ids.js";
-import type { HardState } from "../../src/core/consensus/types.js";
-import type { PageChange, ReplicaRecord, ReplicaStore, Snapshot } from "../../src/core/storage/replica-store.js";
+import type { LogIndex, ReplicaSetId } from "../../src/base/ids.ts";
+import { term } from "../../src/base/ids.ts";
+import type { HardState } from "../../src/core/consensus/types.ts";
+import type { PageChange, ReplicaRecord, ReplicaStore, Snapshot } from "../../src/core/storage/replica-store.ts";
 
 /** The replica store in memory. It outlives the replicas of a test, as a disk does. */
 export class MemoryStore implements ReplicaStore {

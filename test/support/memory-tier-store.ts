@@ -1,8 +1,8 @@
-import { QuireError } from "../../src/base/errors.js";
-import type { Clock } from "../../src/base/ports.js";
-import { StoreFull } from "../../src/base/store-failures.js";
-import { delay } from "../../src/base/waiting.js";
-import type { TierStore } from "../../src/core/broker/tiers/tiers-port.js";
+import { QuireError } from "../../src/base/errors.ts";
+import type { Clock } from "../../src/base/ports.ts";
+import { StoreFull } from "../../src/base/store-failures.ts";
+import { delay } from "../../src/base/waiting.ts";
+import type { TierStore } from "../../src/core/broker/tiers/tiers-port.ts";
 
 type Verb = "put" | "get" | "list" | "delete";
 

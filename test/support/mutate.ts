@@ -1,13 +1,22 @@
-/** Replaces compiled code, however its lines are broken. Throws unless `find` occurs exactly once. */
-export function mutate(code: string, { file, find, replace }: { file: string; find: string; replace: string }): string {
+import { stripTypeScriptTypes } from "node:module";
+
+interface Edit {
+  readonly file: string;
+  readonly find: string;
+  readonly replace: string;
+}
+
+/**
+ * Returns a module without its types, and with pieces of its code replaced. White space and trailing commas do not
+ * count. Throws unless each `find` occurs exactly once.
+ */
+export const mutate = (source: string, ...edits: readonly Edit[]): string =>
+  edits.reduce(replaceOnce, stripTypeScriptTypes(source));
+
+function replaceOnce(code: string, { file, find, replace }: Edit): string {
+  const tokens = find.match(/[\w$#]+|\S/g) ?? [];
   const pattern = new RegExp(
-    find
-      .replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")
-      .replace(/\s+/g, " ")
-      .replace(/(?<=.)(\\\?)?\\\.(?=\w)/g, "\\s*$&")
-      .replace(/(?<=\\[([{]) ?(?=.)/g, "\\s*")
-      .replace(/(?<=.) ?(?=\\[)\]}])/g, ",?\\s*")
-      .replaceAll(" ", "\\s+"),
+    tokens.map((token, at) => (at > 0 && ")]}".includes(token) ? ",?\\s*" : "") + RegExp.escape(token)).join("\\s*"),
     "g",
   );
   const count = code.match(pattern)?.length ?? 0;

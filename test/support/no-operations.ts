@@ -1,4 +1,4 @@
-import type { OperationsAdmin } from "../../src/server/routing/operations/operations-admin.js";
+import type { OperationsAdmin } from "../../src/server/routing/operations/operations-admin.ts";
 
 const refuse = (): never => {
   throw new Error("this broker has no controller for moves and states of brokers");

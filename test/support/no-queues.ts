@@ -1,13 +1,13 @@
-import { silentLogger } from "../../src/base/ports.js";
-import { systemRandom } from "../../src/base/system-ports.js";
-import type { DataPlaneOptions } from "../../src/core/broker/data-plane.js";
-import type { QueueOptions } from "../../src/core/broker/queues/queue-services.js";
-import type { TransactionOptions } from "../../src/core/broker/transactions/transaction-services.js";
-import { Queues } from "../../src/core/cluster/metadata/queues.js";
-import type { QueuesAdmin } from "../../src/core/cluster/queue-info.js";
-import { installedModules } from "../../src/installed/state.js";
-import { recordCodec } from "../../src/node/record-codec.js";
-import type { OpenWorkChannel } from "../../src/server/routing/streams/work/work-channel.js";
+import { silentLogger } from "../../src/base/ports.ts";
+import { systemRandom } from "../../src/base/system-ports.ts";
+import type { DataPlaneOptions } from "../../src/core/broker/data-plane.ts";
+import type { QueueOptions } from "../../src/core/broker/queues/queue-services.ts";
+import type { TransactionOptions } from "../../src/core/broker/transactions/transaction-services.ts";
+import { Queues } from "../../src/core/cluster/metadata/queues.ts";
+import type { QueuesAdmin } from "../../src/core/cluster/queue-info.ts";
+import { installedModules } from "../../src/installed/state.ts";
+import { recordCodec } from "../../src/node/record-codec.ts";
+import type { OpenWorkChannel } from "../../src/server/routing/streams/work/work-channel.ts";
 
 const none = new Queues();
 const unused = (): never => {

@@ -1,20 +1,20 @@
-import { systemClock, systemRandom } from "../../src/base/system-ports.js";
-import type { LocalDataPlane } from "../../src/core/broker/data-plane.js";
-import { reportOf } from "../../src/core/broker/queues/queue-report.js";
-import type { GroupsView } from "../../src/core/cluster/group-info.js";
-import { BrokerReporter } from "../../src/server/statistics/broker-reporter.js";
-import { FollowerDelays } from "../../src/server/statistics/follower-delays.js";
-import { GroupLags } from "../../src/server/statistics/group-lags.js";
-import { IncompleteReplicas } from "../../src/server/statistics/incomplete-replicas.js";
-import { QueueMeter } from "../../src/server/statistics/queue-meter.js";
-import { RecentDurations } from "../../src/server/statistics/recent-durations.js";
-import { ResourceMeter } from "../../src/server/statistics/resource-meter.js";
-import { RowFeed } from "../../src/server/statistics/row-feed.js";
-import { Statistics } from "../../src/server/statistics/statistics.js";
-import { TrafficRates } from "../../src/server/statistics/traffic-rates.js";
-import type { FakeReplica } from "./fake-replica.js";
-import type { FakeView } from "./fake-view.js";
-import { immediateLane } from "./immediate-lane.js";
+import { systemClock, systemRandom } from "../../src/base/system-ports.ts";
+import type { LocalDataPlane } from "../../src/core/broker/data-plane.ts";
+import { reportOf } from "../../src/core/broker/queues/queue-report.ts";
+import type { GroupsView } from "../../src/core/cluster/group-info.ts";
+import { BrokerReporter } from "../../src/server/statistics/broker-reporter.ts";
+import { FollowerDelays } from "../../src/server/statistics/follower-delays.ts";
+import { GroupLags } from "../../src/server/statistics/group-lags.ts";
+import { IncompleteReplicas } from "../../src/server/statistics/incomplete-replicas.ts";
+import { QueueMeter } from "../../src/server/statistics/queue-meter.ts";
+import { RecentDurations } from "../../src/server/statistics/recent-durations.ts";
+import { ResourceMeter } from "../../src/server/statistics/resource-meter.ts";
+import { RowFeed } from "../../src/server/statistics/row-feed.ts";
+import { Statistics } from "../../src/server/statistics/statistics.ts";
+import { TrafficRates } from "../../src/server/statistics/traffic-rates.ts";
+import type { FakeReplica } from "./fake-replica.ts";
+import type { FakeView } from "./fake-view.ts";
+import { immediateLane } from "./immediate-lane.ts";
 
 interface OwnStatisticsParts {
   readonly view: FakeView;

@@ -3,17 +3,17 @@
  * line is a fault.
  */
 import assert from "node:assert/strict";
-import { ownCall } from "../../src/base/call-context.js";
-import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
-import { nodeId } from "../../src/base/ids.js";
-import { defaultQueueSettings } from "../../src/base/queues/queue-settings.js";
-import type { Destination } from "../../src/server/routing/forwarder.js";
-import type { BrokerCall, PartitionCall, PeerCall, PeerRpc } from "../../src/server/routing/peers/peer-call.js";
-import { Peers, type PeersOptions } from "../../src/server/routing/peers/peers.js";
-import type { RemoteBroker } from "../../src/server/routing/remote-broker.js";
-import type { Routing } from "../../src/server/routing/routing.js";
-import { FakeClock } from "./fake-clock.js";
-import { noPipes } from "./local-peers.js";
+import { ownCall } from "../../src/base/call-context.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.ts";
+import { nodeId } from "../../src/base/ids.ts";
+import { defaultQueueSettings } from "../../src/base/queues/queue-settings.ts";
+import type { Destination } from "../../src/server/routing/forwarder.ts";
+import type { BrokerCall, PartitionCall, PeerCall, PeerRpc } from "../../src/server/routing/peers/peer-call.ts";
+import { Peers, type PeersOptions } from "../../src/server/routing/peers/peers.ts";
+import type { RemoteBroker } from "../../src/server/routing/remote-broker.ts";
+import type { Routing } from "../../src/server/routing/routing.ts";
+import { FakeClock } from "./fake-clock.ts";
+import { noPipes } from "./local-peers.ts";
 
 type Sender = (request: never) => Promise<unknown>;
 

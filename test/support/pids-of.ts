@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import type { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
+import type { BrokerProcess } from "../../src/tools/local-cluster/broker-process.ts";
 
 /** Returns the ids of the processes that a machine has started for a broker. */
 export function pidsOf({ logFile }: BrokerProcess, broker: number): number[] {

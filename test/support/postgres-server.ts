@@ -5,7 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
 import pg from "pg";
-import { until } from "./until.js";
+import { until } from "./until.ts";
 
 /** Debian keeps the server's programs outside of PATH. */
 const DEBIAN = "/usr/lib/postgresql";

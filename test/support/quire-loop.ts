@@ -1,7 +1,9 @@
 /** The program of `reused-quire.ts`: runs one command line after another, as its parent sends them. */
 import { once } from "node:events";
+import { extname } from "node:path";
 import { Readable } from "node:stream";
-import { PROGRAM_FOLDER } from "./run-quire.js";
+import { pathToFileURL } from "node:url";
+import { QUIRE } from "./run-quire.ts";
 
 export interface CommandLine {
   readonly args: readonly string[];
@@ -54,7 +56,7 @@ async function run({ args, input, folder, environment, isTerminal, hasScreen }: 
   process.channel?.unref();
   process.argv.splice(2, Number.POSITIVE_INFINITY, ...args);
   // A new query makes Node evaluate the program again, but not the modules that it imports.
-  await import(new URL(`main.js?${++runs}`, PROGRAM_FOLDER).href);
+  await import(new URL(`main${extname(QUIRE)}?${++runs}`, pathToFileURL(QUIRE)).href);
   await once(process, "beforeExit");
   process.channel?.ref();
   const code = process.exitCode ?? 0;

@@ -1,9 +1,9 @@
-import type { Quota } from "../../src/base/access/access.js";
-import { Quotas } from "../../src/server/security/quotas/quotas.js";
-import { FakeAccess } from "./fake-access.js";
-import { FakeClock } from "./fake-clock.js";
-import { MemoryMetrics } from "./memory-metrics.js";
-import { recordingLogger } from "./recording-logger.js";
+import type { Quota } from "../../src/base/access/access.ts";
+import { Quotas } from "../../src/server/security/quotas/quotas.ts";
+import { FakeAccess } from "./fake-access.ts";
+import { FakeClock } from "./fake-clock.ts";
+import { MemoryMetrics } from "./memory-metrics.ts";
+import { recordingLogger } from "./recording-logger.ts";
 
 export const NO_LIMITS = {
   bytesInPerSecond: 0,

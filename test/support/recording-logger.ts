@@ -1,4 +1,4 @@
-import type { Logger } from "../../src/base/ports.js";
+import type { Logger } from "../../src/base/ports.ts";
 
 /** Returns a logger that adds its warnings and errors to `warnings`. */
 export function recordingLogger(warnings: string[]): Logger {

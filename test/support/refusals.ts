@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { QuireError, type Reason } from "../../src/base/errors.js";
+import { QuireError, type Reason } from "../../src/base/errors.ts";
 
 /** Returns the error of `run`, which must fail with this reason. */
 export async function refusal(reason: Reason, run: () => unknown): Promise<QuireError> {

@@ -1,4 +1,4 @@
-import type { Replica, ReplicasWatcher, WatchedReplicas } from "../../src/core/replica/replica-ports.js";
+import type { Replica, ReplicasWatcher, WatchedReplicas } from "../../src/core/replica/replica-ports.ts";
 
 /** The replicas of a broker, whose changes the test reports. */
 export class ReplicaList implements WatchedReplicas {

@@ -5,8 +5,8 @@
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
-import type { CommandLine, LoopMessage } from "./quire-loop.js";
-import { type QuireResult, quireEnvironment, type RunQuireOptions } from "./run-quire.js";
+import type { CommandLine, LoopMessage } from "./quire-loop.ts";
+import { type QuireResult, quireEnvironment, type RunQuireOptions } from "./run-quire.ts";
 
 export interface ReusedQuireOptions
   extends Pick<RunQuireOptions, "input" | "folder" | "environment">,
@@ -70,7 +70,7 @@ export class ReusedQuire implements AsyncDisposable {
   }
 
   #start(): ChildProcess {
-    this.#child = fork(new URL("quire-loop.js", import.meta.url), {
+    this.#child = fork(new URL("quire-loop.ts", import.meta.url), {
       env: quireEnvironment(),
       execArgv: [],
       serialization: "advanced",

@@ -1,17 +1,11 @@
 /** Runs the command line in a process of its own. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { withoutCloud } from "./without-cloud.js";
+import { withoutCloud } from "./without-cloud.ts";
 
-/**
- * The folder of the shipped program. `npm run coverage` runs its modules instead, because the chunks have no source
- * maps.
- */
-export const PROGRAM_FOLDER = new URL(
-  process.env["NODE_V8_COVERAGE"] ? "../../src/cli/program/" : "../../package/",
-  import.meta.url,
-);
-export const QUIRE = fileURLToPath(new URL("quire.js", PROGRAM_FOLDER));
+/** The shipped program. `npm run coverage` runs its sources instead, because the chunks have no source maps. */
+const PROGRAM = process.env["NODE_V8_COVERAGE"] ? "../../src/cli/program/quire.ts" : "../../dist/package/quire.js";
+export const QUIRE = fileURLToPath(new URL(PROGRAM, import.meta.url));
 
 /** Hides the profiles of the person who runs the tests, which may name a real cluster. The folder does not exist. */
 export const NO_PROFILES = { XDG_CONFIG_HOME: fileURLToPath(new URL("no-profiles", import.meta.url)) };

@@ -4,8 +4,8 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { S3mini } from "s3mini";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { until } from "./until.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { until } from "./until.ts";
 
 const KEYS = { accessKeyId: "quire-test", secretAccessKey: "a-secret-for-tests" };
 const SEAWEED_PORTS = ["s3", "master", "volume", "filer"].flatMap((part) => [`${part}.port`, `${part}.port.grpc`]);

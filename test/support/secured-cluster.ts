@@ -3,13 +3,13 @@ import fs from "node:fs";
 import os from "node:os";
 import { join } from "node:path";
 import { type ConnectOptions, connect, type Quire } from "quiremq";
-import { untilComplete } from "../../src/cli/status/until-complete.js";
-import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
-import { freePortBase } from "./dev-ports.js";
-import { InProcessBroker, type InProcessBrokerOptions } from "./in-process-broker.js";
-import { ReusedQuire, type ReusedQuireOptions } from "./reused-quire.js";
-import type { QuireResult } from "./run-quire.js";
-import { WAIT_MS_MAX } from "./until.js";
+import { untilComplete } from "../../src/cli/status/until-complete.ts";
+import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.ts";
+import { freePortBase } from "./dev-ports.ts";
+import { InProcessBroker, type InProcessBrokerOptions } from "./in-process-broker.ts";
+import { ReusedQuire, type ReusedQuireOptions } from "./reused-quire.ts";
+import type { QuireResult } from "./run-quire.ts";
+import { WAIT_MS_MAX } from "./until.ts";
 
 export const NODE_IDS = [1, 2, 3] as const;
 

@@ -1,14 +1,14 @@
-import { type Clock, noOpMetrics } from "../../src/base/ports.js";
-import { systemClock } from "../../src/base/system-ports.js";
-import type { LogPosition } from "../../src/core/consensus/types.js";
-import { TailCache } from "../../src/core/storage/cache/tail-cache.js";
-import { RetryingFiles } from "../../src/core/storage/disk/retrying-files.js";
-import type { Files } from "../../src/core/storage/files.js";
-import type { LogSettings } from "../../src/core/storage/log.js";
-import { openSegmentedLog } from "../../src/core/storage/segments/open-segmented-log.js";
-import { OpenSegments } from "../../src/core/storage/segments/open-segments.js";
-import type { SegmentedLog, SegmentedLogOptions } from "../../src/core/storage/segments/segmented-log.js";
-import { wallTime } from "./wall-time.js";
+import { type Clock, noOpMetrics } from "../../src/base/ports.ts";
+import { systemClock } from "../../src/base/system-ports.ts";
+import type { LogPosition } from "../../src/core/consensus/types.ts";
+import { TailCache } from "../../src/core/storage/cache/tail-cache.ts";
+import { RetryingFiles } from "../../src/core/storage/disk/retrying-files.ts";
+import type { Files } from "../../src/core/storage/files.ts";
+import type { LogSettings } from "../../src/core/storage/log.ts";
+import { openSegmentedLog } from "../../src/core/storage/segments/open-segmented-log.ts";
+import { OpenSegments } from "../../src/core/storage/segments/open-segments.ts";
+import type { SegmentedLog, SegmentedLogOptions } from "../../src/core/storage/segments/segmented-log.ts";
+import { wallTime } from "./wall-time.ts";
 
 export interface TestLogOptions {
   readonly files: Files;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import * as grpc from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
-import { QuireError, REASONS, type Reason } from "../../src/base/errors.js";
-import { fromGrpcError } from "../../src/wire/status.js";
-import { protoRoot, publicProtoFiles } from "./load-proto.js";
-import { until } from "./until.js";
+import { QuireError, REASONS, type Reason } from "../../src/base/errors.ts";
+import { fromGrpcError } from "../../src/wire/status.ts";
+import { protoRoot, publicProtoFiles } from "./load-proto.ts";
+import { until } from "./until.ts";
 
 export { until };
 

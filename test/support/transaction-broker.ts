@@ -2,11 +2,11 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import type { TestContext } from "node:test";
-import { connect, text } from "../../src/client/index.js";
-import { startBroker } from "../../src/node/broker.js";
-import { resolve } from "../../src/node/settings.js";
-import { MemoryMetrics } from "./memory-metrics.js";
-import { Stubs } from "./stubs.js";
+import { connect, text } from "../../src/client/index.ts";
+import { startBroker } from "../../src/node/broker.ts";
+import { resolve } from "../../src/node/settings.ts";
+import { MemoryMetrics } from "./memory-metrics.ts";
+import { Stubs } from "./stubs.ts";
 
 /**
  * Starts the only broker of a cluster in this process, with a topic `orders` of one partition, for tests that leave

@@ -1,5 +1,5 @@
-import type { Timer } from "../../src/base/ports.js";
-import { FakeClock } from "./fake-clock.js";
+import type { Timer } from "../../src/base/ports.ts";
+import { FakeClock } from "./fake-clock.ts";
 
 const TICK_MS = 5;
 

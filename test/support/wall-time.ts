@@ -1,4 +1,4 @@
-import type { Clock, ClusterTime } from "../../src/base/ports.js";
+import type { Clock, ClusterTime } from "../../src/base/ports.ts";
 
 /** The cluster time of a single correct clock. */
 export const wallTime = (clock: Pick<Clock, "wallMs">): ClusterTime => ({

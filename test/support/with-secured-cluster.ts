@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { connect, type Quire } from "quiremq";
-import { holderFiles } from "../../src/cli/certs/certificate-folder.js";
-import { untilComplete } from "../../src/cli/status/until-complete.js";
-import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.js";
-import { QUIRE } from "./run-quire.js";
+import { holderFiles } from "../../src/cli/certs/certificate-folder.ts";
+import { untilComplete } from "../../src/cli/status/until-complete.ts";
+import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.ts";
+import { QUIRE } from "./run-quire.ts";
 
 const NODE_IDS = [1, 2, 3];
 const COMPLETE_TIMEOUT_MS = 300_000;

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { ReusedQuire, type ReusedQuireOptions } from "../support/reused-quire.js";
-import type { QuireResult } from "../support/run-quire.js";
-import { startSecureBroker } from "./secure-broker.js";
+import { ReusedQuire, type ReusedQuireOptions } from "../support/reused-quire.ts";
+import type { QuireResult } from "../support/run-quire.ts";
+import { startSecureBroker } from "./secure-broker.ts";
 
 const { cluster, certificates, admin, stop } = await startSecureBroker();
 const commands = new ReusedQuire();

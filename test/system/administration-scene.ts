@@ -6,10 +6,10 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { Page } from "playwright-core";
 import { connect } from "quiremq";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { LoginProvider } from "../console/api/login/login-provider.js";
-import { openPage } from "../support/browser.js";
-import { InProcessBroker } from "../support/in-process-broker.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { LoginProvider } from "../console/api/login/login-provider.ts";
+import { openPage } from "../support/browser.ts";
+import { InProcessBroker } from "../support/in-process-broker.ts";
 
 /**
  * Broker 2 has a read-only console, at which the proxy begins all logins. Logins are optional, so that the test's own

@@ -9,14 +9,14 @@ import {
   KafkaAttribute,
   kafkaAttributesOf,
   readInt64BE,
-} from "../../src/base/records/kafka-batch.js";
-import { FetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
-import { ListOffsetsClient } from "../../src/protocols/kafka/tools/wire-client/generated/list-offsets.js";
-import { ProduceClient } from "../../src/protocols/kafka/tools/wire-client/generated/produce.js";
-import { KafkaCluster } from "../support/kafka-cluster.js";
-import { kafkaBatch, kafkaRecord, resealed } from "../support/kafka-records.js";
-import { runQuire } from "../support/run-quire.js";
-import { until } from "../support/until.js";
+} from "../../src/base/records/kafka-batch.ts";
+import { FetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
+import { ListOffsetsClient } from "../../src/protocols/kafka/tools/wire-client/generated/list-offsets.ts";
+import { ProduceClient } from "../../src/protocols/kafka/tools/wire-client/generated/produce.ts";
+import { KafkaCluster } from "../support/kafka-cluster.ts";
+import { kafkaBatch, kafkaRecord, resealed } from "../support/kafka-records.ts";
+import { runQuire } from "../support/run-quire.ts";
+import { until } from "../support/until.ts";
 
 const TOPIC = "clicks";
 const folder = mkdtempSync(join(tmpdir(), "quire-append-time-"));

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type * as grpc from "@grpc/grpc-js";
-import { isReason } from "../../src/base/errors.js";
-import { isInstalled } from "../support/all-methods.js";
-import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
+import { isReason } from "../../src/base/errors.ts";
+import { isInstalled } from "../support/all-methods.ts";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.ts";
 import {
   detailsOf,
   encode,
@@ -13,8 +13,8 @@ import {
   type ProtoField,
   type ProtoType,
   requestTypeOf,
-} from "./plain-client.js";
-import { until } from "./test-cluster.js";
+} from "./plain-client.ts";
+import { until } from "./test-cluster.ts";
 
 /*
  * These tests change one field of a valid request at a time, to each value of its type that is likely to be wrong, and

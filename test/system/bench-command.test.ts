@@ -3,9 +3,9 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
-import { until } from "../support/until.js";
-import { bench, commands, named, namesOf, only, result } from "./run-bench.js";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.ts";
+import { until } from "../support/until.ts";
+import { bench, commands, named, namesOf, only, result } from "./run-bench.ts";
 
 const BROKERS = ["broker 1", "broker 2", "broker 3"];
 

@@ -5,8 +5,8 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { after, test } from "node:test";
-import { runQuire } from "../support/run-quire.js";
-import { commands, namesOf, only, result } from "./run-bench.js";
+import { runQuire } from "../support/run-quire.ts";
+import { commands, namesOf, only, result } from "./run-bench.ts";
 
 after(() => commands.close());
 
@@ -75,7 +75,7 @@ test("a benchmark removes the files of a killed one, and reports a broker that e
       join(folder, `quire-bench-${hostname()}-${process.pid}-a`),
     ])
       mkdirSync(left);
-    const environment = { NODE_OPTIONS: `--import=${new URL("kill-in-phase-program.js", import.meta.url)}` };
+    const environment = { NODE_OPTIONS: `--import=${new URL("kill-in-phase-program.ts", import.meta.url)}` };
     const { code, stderr } = await runQuire(
       `bench produce --cluster 3 --data ${folder} --duration 200ms --warm-up 0ms --rate 20`.split(" "),
       { environment },

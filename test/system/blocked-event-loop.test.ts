@@ -4,12 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import type { Job } from "../../src/client/index.js";
-import { STEADY_LEADERS } from "../support/in-process-cluster.js";
-import { WAIT_MS_MAX } from "../support/until.js";
-import { createJobs, GROUP, gate, untilQueue } from "./queue-workload.js";
-import { startSecureBroker } from "./secure-broker.js";
-import { TestCluster, until } from "./test-cluster.js";
+import type { Job } from "../../src/client/index.ts";
+import { STEADY_LEADERS } from "../support/in-process-cluster.ts";
+import { WAIT_MS_MAX } from "../support/until.ts";
+import { createJobs, GROUP, gate, untilQueue } from "./queue-workload.ts";
+import { startSecureBroker } from "./secure-broker.ts";
+import { TestCluster, until } from "./test-cluster.ts";
 
 /**
  * The lease and the session, which is long enough for a thread on a busy machine. All tests share one block of more

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { openFlags } from "../../src/cli/local/open-settings.js";
-import type { Quire } from "../../src/client/index.js";
-import { NODE_IDS, SecuredCluster } from "../support/secured-cluster.js";
-import { CheckedLoad } from "./checked-load.js";
+import { openFlags } from "../../src/cli/local/open-settings.ts";
+import type { Quire } from "../../src/client/index.ts";
+import { NODE_IDS, SecuredCluster } from "../support/secured-cluster.ts";
+import { CheckedLoad } from "./checked-load.ts";
 
 /** Flags that undo every setting of security in a settings file. */
 const WITHOUT_SECURITY = openFlags({ QUIRE_CONFIG: "quire.yaml" });

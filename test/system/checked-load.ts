@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Ledger, type ReadLine } from "../../scripts/demo/ledger.js";
-import type { ReceivedRecord, Topic } from "../../src/client/index.js";
-import { until } from "../support/until.js";
+import { Ledger, type ReadLine } from "../../scripts/demo/ledger.ts";
+import type { ReceivedRecord, Topic } from "../../src/client/index.ts";
+import { until } from "../support/until.ts";
 
 const KEYS = 20;
 const PAUSE_MS = 25;

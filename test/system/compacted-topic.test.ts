@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { type Quire, type ReadOptions, type Topic, text } from "quiremq";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { releasedVersion } from "../support/released-version.js";
-import { ReusedQuire } from "../support/reused-quire.js";
-import { numbers } from "./queue-workload.js";
-import { until } from "./test-cluster.js";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { releasedVersion } from "../support/released-version.ts";
+import { ReusedQuire } from "../support/reused-quire.ts";
+import { numbers } from "./queue-workload.ts";
+import { until } from "./test-cluster.ts";
 
 let cluster: InProcessCluster;
 let quire: Quire;

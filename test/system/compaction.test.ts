@@ -1,9 +1,9 @@
 /** Compaction together with the features that read the same records. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import type { Topic } from "../../src/client/index.js";
-import { startMemoryCluster } from "../support/memory-cluster.js";
-import { GROUP, numbers, sorted } from "./queue-workload.js";
+import type { Topic } from "../../src/client/index.ts";
+import { startMemoryCluster } from "../support/memory-cluster.ts";
+import { GROUP, numbers, sorted } from "./queue-workload.ts";
 
 const { cluster, quire, until, untilQueue } = await startMemoryCluster();
 after(() => cluster.stop());

@@ -4,9 +4,9 @@ import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import type { Page } from "playwright-core";
 import { connect, type Problem } from "quiremq";
-import { withoutBrowser } from "../support/browser.js";
-import { button, change, fill, logInAtProvider, setUp } from "./administration-scene.js";
-import { until } from "./test-cluster.js";
+import { withoutBrowser } from "../support/browser.ts";
+import { button, change, fill, logInAtProvider, setUp } from "./administration-scene.ts";
+import { until } from "./test-cluster.ts";
 
 const MARKUP = "<b>bold</b>";
 const PASSWORD = "the password of ada";

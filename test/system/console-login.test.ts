@@ -7,11 +7,11 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Page } from "playwright-core";
 import { connect, type Quire, type SecurityOptions } from "quiremq";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { openPage, withoutBrowser } from "../support/browser.js";
-import { makeCertificates } from "../support/certificates.js";
-import { InProcessBroker } from "../support/in-process-broker.js";
-import { until } from "./test-cluster.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { openPage, withoutBrowser } from "../support/browser.ts";
+import { makeCertificates } from "../support/certificates.ts";
+import { InProcessBroker } from "../support/in-process-broker.ts";
+import { until } from "./test-cluster.ts";
 
 const PASSWORD = "the password of ada";
 const folder = mkdtempSync(join(tmpdir(), "quire-test-"));

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { text } from "quiremq";
-import type { FoundRecord, ResetAnswer, WholeRecord } from "../../src/console/api/messages.js";
-import { resumeOf, serveApi } from "../console/api/harness.js";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { until } from "./test-cluster.js";
+import type { FoundRecord, ResetAnswer, WholeRecord } from "../../src/console/api/messages.ts";
+import { resumeOf, serveApi } from "../console/api/harness.ts";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { until } from "./test-cluster.ts";
 
 const RECORDS = 200_000;
 const SEARCH = "/topics/orders/records";

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import type { QuireError } from "../../src/base/errors.js";
-import type { Quire } from "../../src/client/index.js";
-import { batchOf } from "../support/batches.js";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { listed, type Message, type Stream, Stubs } from "../support/stubs.js";
-import { TcpProxy } from "../support/tcp-proxy.js";
+import type { QuireError } from "../../src/base/errors.ts";
+import type { Quire } from "../../src/client/index.ts";
+import { batchOf } from "../support/batches.ts";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { listed, type Message, type Stream, Stubs } from "../support/stubs.ts";
+import { TcpProxy } from "../support/tcp-proxy.ts";
 
 let cluster: InProcessCluster;
 let quire: Quire;

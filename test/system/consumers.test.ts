@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import type { Consumer, GroupDescription } from "../../src/client/index.js";
-import { startMemoryCluster } from "../support/memory-cluster.js";
-import { until as poll } from "../support/until.js";
-import { createTopic, NumberSender, ownersOf, ReceivedNumbers, untilStable } from "./group-workload.js";
+import type { Consumer, GroupDescription } from "../../src/client/index.ts";
+import { startMemoryCluster } from "../support/memory-cluster.ts";
+import { until as poll } from "../support/until.ts";
+import { createTopic, NumberSender, ownersOf, ReceivedNumbers, untilStable } from "./group-workload.ts";
 
 const { cluster, quire, until } = await startMemoryCluster();
 after(() => cluster.stop());

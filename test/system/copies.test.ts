@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { IdMode } from "../../src/base/queues/job-options.js";
-import { type CopiedBatch, copyLimits } from "../../src/base/records/copied-batch.js";
-import { encodeJobIndex } from "../../src/core/broker/formats/job-index.js";
-import { startMemoryCluster } from "../support/memory-cluster.js";
-import { batchAt, offsetsOf, recordsOf } from "./copy-workload.js";
-import { numbers, sorted } from "./queue-workload.js";
+import { IdMode } from "../../src/base/queues/job-options.ts";
+import { type CopiedBatch, copyLimits } from "../../src/base/records/copied-batch.ts";
+import { encodeJobIndex } from "../../src/core/broker/formats/job-index.ts";
+import { startMemoryCluster } from "../support/memory-cluster.ts";
+import { batchAt, offsetsOf, recordsOf } from "./copy-workload.ts";
+import { numbers, sorted } from "./queue-workload.ts";
 
 const { cluster, quire, until, untilQueue } = await startMemoryCluster();
 after(() => cluster.stop());

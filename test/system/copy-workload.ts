@@ -1,13 +1,13 @@
 /** What the tests of copies and mirrors share. */
 
-import { crc32 } from "../../src/base/algorithms/crc32.js";
-import type { CopiedBatch } from "../../src/base/records/copied-batch.js";
-import type { Quire } from "../../src/client/index.js";
-import { recordCodec } from "../../src/node/record-codec.js";
-import { callUnary } from "../../src/wire/call.js";
-import { dial } from "../../src/wire/channel/grpc-channel.js";
-import type { Init } from "../../src/wire/messages/messages.js";
-import type { UnaryMethod } from "../../src/wire/method.js";
+import { crc32 } from "../../src/base/algorithms/crc32.ts";
+import type { CopiedBatch } from "../../src/base/records/copied-batch.ts";
+import type { Quire } from "../../src/client/index.ts";
+import { recordCodec } from "../../src/node/record-codec.ts";
+import { callUnary } from "../../src/wire/call.ts";
+import { dial } from "../../src/wire/channel/grpc-channel.ts";
+import type { Init } from "../../src/wire/messages/messages.ts";
+import type { UnaryMethod } from "../../src/wire/method.ts";
 
 /** Returns an uncompressed batch whose values are their offsets, as JSON. */
 export function batchAt(baseOffset: number, recordCount = 1, timestampMs = 1_000): CopiedBatch {

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { closeSync, existsSync, openSync, readdirSync, readSync, rmSync, statSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import type { Topic } from "../../src/client/index.js";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { makeLeader } from "./make-leader.js";
-import { SpawnedBroker } from "./spawned-broker.js";
-import { until } from "./test-cluster.js";
+import type { Topic } from "../../src/client/index.ts";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { makeLeader } from "./make-leader.ts";
+import { SpawnedBroker } from "./spawned-broker.ts";
+import { until } from "./test-cluster.ts";
 
 const DAMAGED_BROKER = 3;
 const RECORDS = 120;

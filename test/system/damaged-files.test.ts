@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type Quire } from "quiremq";
-import { type RunningBroker, startBroker } from "../../src/node/broker.js";
-import { resolve } from "../../src/node/settings.js";
-import { RandomStream } from "../../src/testing/kernel/random-stream.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { type RunningBroker, startBroker } from "../../src/node/broker.ts";
+import { resolve } from "../../src/node/settings.ts";
+import { RandomStream } from "../../src/testing/kernel/random-stream.ts";
+import { TestCluster, until } from "./test-cluster.ts";
 
 /** For other and more rounds: `ROUNDS=300 SEED=7 npm test -- damaged-files`. */
 const ROUNDS = Number(process.env["ROUNDS"] ?? (process.env["TEST_THOROUGH"] === "1" ? 12 : 5));

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { runDemo } from "../../scripts/demo/run-demo.js";
+import { runDemo } from "../../scripts/demo/run-demo.ts";
 
 test("all acknowledged lines survive the death of two brokers, unchanged and in order for each key", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-demo-"));

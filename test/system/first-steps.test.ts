@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { untilComplete } from "../../src/cli/status/until-complete.js";
-import type { Quire } from "../../src/client/index.js";
-import { freePortBase } from "../support/dev-ports.js";
-import { SecuredCluster } from "../support/secured-cluster.js";
-import { until, WAIT_MS_MAX } from "../support/until.js";
+import { untilComplete } from "../../src/cli/status/until-complete.ts";
+import type { Quire } from "../../src/client/index.ts";
+import { freePortBase } from "../support/dev-ports.ts";
+import { SecuredCluster } from "../support/secured-cluster.ts";
+import { until, WAIT_MS_MAX } from "../support/until.ts";
 
 let cluster: SecuredCluster;
 let admin: Quire;

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { credentials } from "@grpc/grpc-js";
-import { SecuredCluster } from "../support/secured-cluster.js";
-import { type Message, type Stream, Stubs, until } from "../support/stubs.js";
+import { SecuredCluster } from "../support/secured-cluster.ts";
+import { type Message, type Stream, Stubs, until } from "../support/stubs.ts";
 
 const PASSWORD = "a long password";
 const PARTITIONS = 3;

@@ -4,11 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { QuireError, type Topic } from "quiremq";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { makeLeader } from "./make-leader.js";
-import { noSmallDisks, SmallDisk } from "./small-disk.js";
-import { SpawnedBroker } from "./spawned-broker.js";
-import { until } from "./test-cluster.js";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { makeLeader } from "./make-leader.ts";
+import { noSmallDisks, SmallDisk } from "./small-disk.ts";
+import { SpawnedBroker } from "./spawned-broker.ts";
+import { until } from "./test-cluster.ts";
 
 const MIB = 1024 * 1024;
 const DISK_BYTES = 30 * MIB;

@@ -1,5 +1,5 @@
 import { type GroupDescription, type Quire, type ReceivedRecord, type Topic, text } from "quiremq";
-import { until } from "../support/until.js";
+import { until } from "../support/until.ts";
 
 export async function createTopic(quire: Quire, name: string, partitions: number): Promise<Topic<string>> {
   const topic = quire.topic<string>(name, { serializer: text });

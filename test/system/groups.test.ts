@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
-import { Stubs } from "../support/stubs.js";
-import { ownedPartitions, RawMember, shares } from "./raw-member.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.ts";
+import { Stubs } from "../support/stubs.ts";
+import { ownedPartitions, RawMember, shares } from "./raw-member.ts";
+import { TestCluster, until } from "./test-cluster.ts";
 
 const topic = (partitions: number) => ({ topic: { name: "orders", partitions, replicas: 3 } });
 const STABLE = 2;

@@ -5,9 +5,9 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
-import { type Quire, text } from "../../src/client/index.js";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { untilQueue } from "./queue-workload.js";
+import { type Quire, text } from "../../src/client/index.ts";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { untilQueue } from "./queue-workload.ts";
 
 const GUIDE = readFileSync("docs/build/http.md", "utf8");
 const [FIRST_STEPS = "", ...WORKERS] = [...GUIDE.matchAll(/```\w+\n(.*?)```/gs)].map(([, code = ""]) => code);

@@ -4,11 +4,11 @@ import { readFileSync } from "node:fs";
 import { request } from "node:https";
 import { json } from "node:stream/consumers";
 import { test } from "node:test";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { SecuredCluster } from "../support/secured-cluster.js";
-import { call } from "./http-calls.js";
-import { numbers } from "./queue-workload.js";
-import { until } from "./test-cluster.js";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { SecuredCluster } from "../support/secured-cluster.ts";
+import { call } from "./http-calls.ts";
+import { numbers } from "./queue-workload.ts";
+import { until } from "./test-cluster.ts";
 
 test("each request has the rights of its own credentials, until they are revoked", async () => {
   await using cluster = await SecuredCluster.start();

@@ -4,10 +4,10 @@ import { once } from "node:events";
 import { connect as connectSocket } from "node:net";
 import { after, before, test } from "node:test";
 import { Validator } from "@seriousme/openapi-schema-validator";
-import { bytes, type Quire } from "../../src/client/index.js";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { type Call, call, DOCUMENT, succeed } from "./http-calls.js";
-import { numbers, untilQueue } from "./queue-workload.js";
+import { bytes, type Quire } from "../../src/client/index.ts";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { type Call, call, DOCUMENT, succeed } from "./http-calls.ts";
+import { numbers, untilQueue } from "./queue-workload.ts";
 
 let cluster: InProcessCluster;
 let quire: Quire;

@@ -6,10 +6,10 @@ import net from "node:net";
 import { after, before, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import * as grpc from "@grpc/grpc-js";
-import type { Topic } from "../../src/client/index.js";
-import { STEADY_LEADERS } from "../support/in-process-cluster.js";
-import { WAIT_MS_MAX } from "../support/until.js";
-import { memoryOf, TestCluster } from "./test-cluster.js";
+import type { Topic } from "../../src/client/index.ts";
+import { STEADY_LEADERS } from "../support/in-process-cluster.ts";
+import { WAIT_MS_MAX } from "../support/until.ts";
+import { memoryOf, TestCluster } from "./test-cluster.ts";
 
 const MIB = 1024 * 1024;
 /** The broker that gets the invalid connections. */

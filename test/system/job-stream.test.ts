@@ -3,13 +3,13 @@
  */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { Quire } from "../../src/client/index.js";
-import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
-import { type Message, type Stream, Stubs } from "../support/stubs.js";
-import { TcpProxy } from "../support/tcp-proxy.js";
-import { createJobs, GROUP, gate, numbers, untilQueue } from "./queue-workload.js";
-import { startCoordinators } from "./start-coordinators.js";
-import { until } from "./test-cluster.js";
+import type { Quire } from "../../src/client/index.ts";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.ts";
+import { type Message, type Stream, Stubs } from "../support/stubs.ts";
+import { TcpProxy } from "../support/tcp-proxy.ts";
+import { createJobs, GROUP, gate, numbers, untilQueue } from "./queue-workload.ts";
+import { startCoordinators } from "./start-coordinators.ts";
+import { until } from "./test-cluster.ts";
 
 const Outcome = { release: 4 };
 let cluster: InProcessCluster;

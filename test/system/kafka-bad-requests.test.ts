@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { connect, type Socket } from "node:net";
 import { after, before, test } from "node:test";
-import { encodeRequest, LENGTH_BYTES } from "../../src/protocols/kafka/protocol/headers.js";
-import { ApiVersionsClient } from "../../src/protocols/kafka/tools/wire-client/generated/api-versions.js";
-import { MetadataClient } from "../../src/protocols/kafka/tools/wire-client/generated/metadata.js";
-import type { KafkaConnection } from "../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
-import { kafkaRequests } from "../fuzz/kafka-targets.js";
-import { drawFrom, mutate } from "../fuzz/mutator.js";
-import { seeds } from "../fuzz/seeds.js";
-import { KafkaCluster } from "../support/kafka-cluster.js";
-import { until } from "../support/until.js";
+import { encodeRequest, LENGTH_BYTES } from "../../src/protocols/kafka/protocol/headers.ts";
+import { ApiVersionsClient } from "../../src/protocols/kafka/tools/wire-client/generated/api-versions.ts";
+import { MetadataClient } from "../../src/protocols/kafka/tools/wire-client/generated/metadata.ts";
+import type { KafkaConnection } from "../../src/protocols/kafka/tools/wire-client/kafka-connection.ts";
+import { kafkaRequests } from "../fuzz/kafka-targets.ts";
+import { drawFrom, mutate } from "../fuzz/mutator.ts";
+import { seeds } from "../fuzz/seeds.ts";
+import { KafkaCluster } from "../support/kafka-cluster.ts";
+import { until } from "../support/until.ts";
 
 /** A request may ask the broker to wait, as Fetch and JoinGroup do. Its connection is closed after this time. */
 const PATIENCE_MS = 300;

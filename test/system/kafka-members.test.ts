@@ -1,24 +1,24 @@
 /** Kafka's consumer protocol, and Kafka's groups in Quire's own tools, on real brokers. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { GroupDescription } from "../../src/client/index.js";
-import { ErrorCode } from "../../src/protocols/kafka/protocol/error-codes.js";
-import { ConsumerGroupDescribeClient } from "../../src/protocols/kafka/tools/wire-client/generated/consumer-group-describe.js";
-import { ConsumerGroupHeartbeatClient } from "../../src/protocols/kafka/tools/wire-client/generated/consumer-group-heartbeat.js";
-import { DeleteGroupsClient } from "../../src/protocols/kafka/tools/wire-client/generated/delete-groups.js";
-import { FindCoordinatorClient } from "../../src/protocols/kafka/tools/wire-client/generated/find-coordinator.js";
-import { JoinGroupClient } from "../../src/protocols/kafka/tools/wire-client/generated/join-group.js";
-import { LeaveGroupClient } from "../../src/protocols/kafka/tools/wire-client/generated/leave-group.js";
-import { OffsetCommitClient } from "../../src/protocols/kafka/tools/wire-client/generated/offset-commit.js";
-import { OffsetFetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.js";
-import { SyncGroupClient } from "../../src/protocols/kafka/tools/wire-client/generated/sync-group.js";
-import type { KafkaConnection } from "../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
-import { encodeAssignment, encodeSubscription } from "../protocols/kafka/listener/consumer-protocol.js";
-import { openPage, withoutBrowser } from "../support/browser.js";
-import { KafkaCluster } from "../support/kafka-cluster.js";
-import { ReusedQuire } from "../support/reused-quire.js";
-import { until } from "../support/until.js";
-import type { TestCluster } from "./test-cluster.js";
+import type { GroupDescription } from "../../src/client/index.ts";
+import { ErrorCode } from "../../src/protocols/kafka/protocol/error-codes.ts";
+import { ConsumerGroupDescribeClient } from "../../src/protocols/kafka/tools/wire-client/generated/consumer-group-describe.ts";
+import { ConsumerGroupHeartbeatClient } from "../../src/protocols/kafka/tools/wire-client/generated/consumer-group-heartbeat.ts";
+import { DeleteGroupsClient } from "../../src/protocols/kafka/tools/wire-client/generated/delete-groups.ts";
+import { FindCoordinatorClient } from "../../src/protocols/kafka/tools/wire-client/generated/find-coordinator.ts";
+import { JoinGroupClient } from "../../src/protocols/kafka/tools/wire-client/generated/join-group.ts";
+import { LeaveGroupClient } from "../../src/protocols/kafka/tools/wire-client/generated/leave-group.ts";
+import { OffsetCommitClient } from "../../src/protocols/kafka/tools/wire-client/generated/offset-commit.ts";
+import { OffsetFetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.ts";
+import { SyncGroupClient } from "../../src/protocols/kafka/tools/wire-client/generated/sync-group.ts";
+import type { KafkaConnection } from "../../src/protocols/kafka/tools/wire-client/kafka-connection.ts";
+import { encodeAssignment, encodeSubscription } from "../protocols/kafka/listener/consumer-protocol.ts";
+import { openPage, withoutBrowser } from "../support/browser.ts";
+import { KafkaCluster } from "../support/kafka-cluster.ts";
+import { ReusedQuire } from "../support/reused-quire.ts";
+import { until } from "../support/until.ts";
+import type { TestCluster } from "./test-cluster.ts";
 
 let cluster: KafkaCluster<TestCluster>;
 before(async () => {

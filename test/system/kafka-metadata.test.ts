@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { ErrorCode } from "../../src/protocols/kafka/protocol/error-codes.js";
-import { ApiVersionsClient } from "../../src/protocols/kafka/tools/wire-client/generated/api-versions.js";
-import { DescribeClusterClient } from "../../src/protocols/kafka/tools/wire-client/generated/describe-cluster.js";
-import { DescribeConfigsClient } from "../../src/protocols/kafka/tools/wire-client/generated/describe-configs.js";
-import { MetadataClient } from "../../src/protocols/kafka/tools/wire-client/generated/metadata.js";
-import { ALL_CODECS } from "../protocols/kafka/protocol/generated/all-codecs.js";
-import { KafkaCluster } from "../support/kafka-cluster.js";
-import { runQuire } from "../support/run-quire.js";
-import { until } from "../support/until.js";
-import type { TestCluster } from "./test-cluster.js";
+import { ErrorCode } from "../../src/protocols/kafka/protocol/error-codes.ts";
+import { ApiVersionsClient } from "../../src/protocols/kafka/tools/wire-client/generated/api-versions.ts";
+import { DescribeClusterClient } from "../../src/protocols/kafka/tools/wire-client/generated/describe-cluster.ts";
+import { DescribeConfigsClient } from "../../src/protocols/kafka/tools/wire-client/generated/describe-configs.ts";
+import { MetadataClient } from "../../src/protocols/kafka/tools/wire-client/generated/metadata.ts";
+import { ALL_CODECS } from "../protocols/kafka/protocol/generated/all-codecs.ts";
+import { KafkaCluster } from "../support/kafka-cluster.ts";
+import { runQuire } from "../support/run-quire.ts";
+import { until } from "../support/until.ts";
+import type { TestCluster } from "./test-cluster.ts";
 
 /** The `kafka.advertise` of broker 3. No test connects to it. */
 const ADVERTISED = "kafka.invalid:19092";

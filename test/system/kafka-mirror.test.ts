@@ -2,19 +2,19 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { systemClock } from "../../src/base/system-ports.js";
-import type { Quire } from "../../src/client/index.js";
-import { JoinGroupClient } from "../../src/protocols/kafka/tools/wire-client/generated/join-group.js";
-import { commitGroupOffsets, fetchGroupOffsets } from "../../src/protocols/kafka/tools/wire-client/group-offsets.js";
-import { KafkaCluster as KafkaClient } from "../../src/protocols/kafka/tools/wire-client/kafka-cluster.js";
-import { encodeSubscription } from "../protocols/kafka/listener/consumer-protocol.js";
-import { KafkaCluster } from "../support/kafka-cluster.js";
-import type { ReusedQuireOptions } from "../support/reused-quire.js";
-import type { QuireResult } from "../support/run-quire.js";
-import { SecuredCluster } from "../support/secured-cluster.js";
-import { until, WAIT_MS_MAX } from "../support/until.js";
-import { batchAt, offsetsOf, recordsOf } from "./copy-workload.js";
-import { makeLeader } from "./make-leader.js";
+import { systemClock } from "../../src/base/system-ports.ts";
+import type { Quire } from "../../src/client/index.ts";
+import { JoinGroupClient } from "../../src/protocols/kafka/tools/wire-client/generated/join-group.ts";
+import { commitGroupOffsets, fetchGroupOffsets } from "../../src/protocols/kafka/tools/wire-client/group-offsets.ts";
+import { KafkaCluster as KafkaClient } from "../../src/protocols/kafka/tools/wire-client/kafka-cluster.ts";
+import { encodeSubscription } from "../protocols/kafka/listener/consumer-protocol.ts";
+import { KafkaCluster } from "../support/kafka-cluster.ts";
+import type { ReusedQuireOptions } from "../support/reused-quire.ts";
+import type { QuireResult } from "../support/run-quire.ts";
+import { SecuredCluster } from "../support/secured-cluster.ts";
+import { until, WAIT_MS_MAX } from "../support/until.ts";
+import { batchAt, offsetsOf, recordsOf } from "./copy-workload.ts";
+import { makeLeader } from "./make-leader.ts";
 
 const PASSWORD = "a long password";
 const WITH_KAFKA = ["--kafka-listen", "localhost:0"];

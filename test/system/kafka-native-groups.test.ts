@@ -3,22 +3,22 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
-import type { Quire } from "../../src/client/index.js";
-import type { ClientCodec } from "../../src/protocols/kafka/protocol/api-codec.js";
-import { ErrorCode } from "../../src/protocols/kafka/protocol/error-codes.js";
-import { DescribeGroupsClient } from "../../src/protocols/kafka/tools/wire-client/generated/describe-groups.js";
-import { ListGroupsClient } from "../../src/protocols/kafka/tools/wire-client/generated/list-groups.js";
-import { OffsetCommitClient } from "../../src/protocols/kafka/tools/wire-client/generated/offset-commit.js";
+import type { Quire } from "../../src/client/index.ts";
+import type { ClientCodec } from "../../src/protocols/kafka/protocol/api-codec.ts";
+import { ErrorCode } from "../../src/protocols/kafka/protocol/error-codes.ts";
+import { DescribeGroupsClient } from "../../src/protocols/kafka/tools/wire-client/generated/describe-groups.ts";
+import { ListGroupsClient } from "../../src/protocols/kafka/tools/wire-client/generated/list-groups.ts";
+import { OffsetCommitClient } from "../../src/protocols/kafka/tools/wire-client/generated/offset-commit.ts";
 import {
   OffsetFetchClient,
   type OffsetFetchRequest,
-} from "../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.js";
-import { SaslAuthenticateClient } from "../../src/protocols/kafka/tools/wire-client/generated/sasl-authenticate.js";
-import { SaslHandshakeClient } from "../../src/protocols/kafka/tools/wire-client/generated/sasl-handshake.js";
-import { KafkaConnection } from "../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
-import { decodeAssignment } from "../protocols/kafka/listener/consumer-protocol.js";
-import { NODE_IDS, SecuredCluster } from "../support/secured-cluster.js";
-import { until, WAIT_MS_MAX } from "../support/until.js";
+} from "../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.ts";
+import { SaslAuthenticateClient } from "../../src/protocols/kafka/tools/wire-client/generated/sasl-authenticate.ts";
+import { SaslHandshakeClient } from "../../src/protocols/kafka/tools/wire-client/generated/sasl-handshake.ts";
+import { KafkaConnection } from "../../src/protocols/kafka/tools/wire-client/kafka-connection.ts";
+import { decodeAssignment } from "../protocols/kafka/listener/consumer-protocol.ts";
+import { NODE_IDS, SecuredCluster } from "../support/secured-cluster.ts";
+import { until, WAIT_MS_MAX } from "../support/until.ts";
 
 const ORDERS = [{ name: "orders", partitionIndexes: [0, 1, 2] }];
 let cluster: SecuredCluster;

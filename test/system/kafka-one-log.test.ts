@@ -4,13 +4,13 @@ import { after, before, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import kafkajs, { type KafkaMessage, type Producer } from "kafkajs";
 import { bytes, type ReceivedRecord, type Topic, type TopicSettings } from "quiremq";
-import { MIB } from "../../src/base/limits.js";
-import { ProduceClient } from "../../src/protocols/kafka/tools/wire-client/generated/produce.js";
-import { KafkaCluster } from "../support/kafka-cluster.js";
-import { kafkaBatch, kafkaRecord, PACKINGS } from "../support/kafka-records.js";
-import { releasedVersion } from "../support/released-version.js";
-import { decode, encode, type Message, PlainClient } from "./plain-client.js";
-import { until } from "./test-cluster.js";
+import { MIB } from "../../src/base/limits.ts";
+import { ProduceClient } from "../../src/protocols/kafka/tools/wire-client/generated/produce.ts";
+import { KafkaCluster } from "../support/kafka-cluster.ts";
+import { kafkaBatch, kafkaRecord, PACKINGS } from "../support/kafka-records.ts";
+import { releasedVersion } from "../support/released-version.ts";
+import { decode, encode, type Message, PlainClient } from "./plain-client.ts";
+import { until } from "./test-cluster.ts";
 
 const { CompressionCodecs, CompressionTypes, Kafka, Partitioners, logLevel } = kafkajs;
 for (const [code, pack] of [PACKINGS.xerial, PACKINGS.lz4, PACKINGS.zstd]) {

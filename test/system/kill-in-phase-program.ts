@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { subscribe } from "node:diagnostics_channel";
-import { type AnnouncedPhase, PHASE_CHANNEL } from "../../src/tools/bench/probes/announce-phase.js";
-import { until } from "../support/until.js";
+import { type AnnouncedPhase, PHASE_CHANNEL } from "../../src/tools/bench/probes/announce-phase.ts";
+import { until } from "../support/until.ts";
 
 function isGone(pid: number): boolean {
   try {

@@ -5,8 +5,8 @@ import {
   type ConsumerFault,
   checkDeliveries,
   type PlacedRecord,
-} from "../faults/kill-loops/check-deliveries.js";
-import { GROUP, Scenario } from "../simulation/scenarios/scenario.js";
+} from "../faults/kill-loops/check-deliveries.ts";
+import { GROUP, Scenario } from "../simulation/scenarios/scenario.ts";
 
 const PARTITIONS = 4;
 

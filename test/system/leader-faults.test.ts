@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { Quire, Topic } from "../../src/client/index.js";
-import { CheckedLoad } from "./checked-load.js";
-import { TestCluster } from "./test-cluster.js";
+import type { Quire, Topic } from "../../src/client/index.ts";
+import { CheckedLoad } from "./checked-load.ts";
+import { TestCluster } from "./test-cluster.ts";
 
 /** For a longer run: `FAULT_ROUNDS=200 npm test -- leader-faults`. */
 const ROUNDS = Number(process.env["FAULT_ROUNDS"] ?? (process.env["TEST_THOROUGH"] === "1" ? 6 : 4));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { numbers, Scenario } from "../simulation/scenarios/scenario.js";
+import { numbers, Scenario } from "../simulation/scenarios/scenario.ts";
 
 const ROUNDS = 9;
 const PARTITIONS = 4;

@@ -4,11 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { bytes, connect, type Quire } from "quiremq";
-import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { pidsOf } from "../support/pids-of.js";
-import { until } from "../support/until.js";
-import { CheckedLoad } from "./checked-load.js";
+import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.ts";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { pidsOf } from "../support/pids-of.ts";
+import { until } from "../support/until.ts";
+import { CheckedLoad } from "./checked-load.ts";
 
 /** Three machines with two brokers each. */
 async function machinesIn(folder: string): Promise<BrokerProcess[]> {

@@ -1,5 +1,5 @@
-import type { Topic } from "../../src/client/index.js";
-import { until } from "../support/until.js";
+import type { Topic } from "../../src/client/index.ts";
+import { until } from "../support/until.ts";
 
 /** Transfers the leadership of a partition to a broker, and repeats that until the broker leads. */
 export const makeLeader = <Value>(topic: Topic<Value>, partition: number, nodeId: number): Promise<void> =>

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, test } from "node:test";
-import type { Quire } from "../../src/client/index.js";
-import { ReusedQuire } from "../support/reused-quire.js";
-import { CheckedLoad } from "./checked-load.js";
-import { makeLeader } from "./make-leader.js";
-import { TestCluster } from "./test-cluster.js";
+import type { Quire } from "../../src/client/index.ts";
+import { ReusedQuire } from "../support/reused-quire.ts";
+import { CheckedLoad } from "./checked-load.ts";
+import { makeLeader } from "./make-leader.ts";
+import { TestCluster } from "./test-cluster.ts";
 
 const PARTITIONS = 4;
 

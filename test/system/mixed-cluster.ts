@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Quire } from "../../src/client/index.js";
-import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
-import { InProcessBroker, type LogLine } from "../support/in-process-broker.js";
+import type { Quire } from "../../src/client/index.ts";
+import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.ts";
+import { InProcessBroker, type LogLine } from "../support/in-process-broker.ts";
 
 export const NODE_IDS = [1, 2, 3] as const;
 

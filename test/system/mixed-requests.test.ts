@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { connect } from "quiremq";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { type ReleasedVersion, releasedVersion } from "../support/released-version.js";
-import { type Message, Stubs } from "../support/stubs.js";
-import { isWhole, MixedCluster, NODE_IDS } from "./mixed-cluster.js";
-import { until } from "./test-cluster.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { type ReleasedVersion, releasedVersion } from "../support/released-version.ts";
+import { type Message, Stubs } from "../support/stubs.ts";
+import { isWhole, MixedCluster, NODE_IDS } from "./mixed-cluster.ts";
+import { until } from "./test-cluster.ts";
 
 const found = releasedVersion();
 const released = found as ReleasedVersion;

@@ -5,12 +5,12 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { KIB, MIB } from "../../src/base/limits.js";
-import type { Quire } from "../../src/client/index.js";
-import { ReusedQuire, type ReusedQuireOptions } from "../support/reused-quire.js";
-import type { QuireResult } from "../support/run-quire.js";
-import { gate } from "./queue-workload.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { KIB, MIB } from "../../src/base/limits.ts";
+import type { Quire } from "../../src/client/index.ts";
+import { ReusedQuire, type ReusedQuireOptions } from "../support/reused-quire.ts";
+import type { QuireResult } from "../support/run-quire.ts";
+import { gate } from "./queue-workload.ts";
+import { TestCluster, until } from "./test-cluster.ts";
 
 const RECORDS = 24;
 const HOUR_MS = 3_600_000;

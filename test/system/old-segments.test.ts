@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
-import type { QuireError, Topic } from "../../src/client/index.js";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { makeLeader } from "./make-leader.js";
-import { SpawnedBroker } from "./spawned-broker.js";
-import { until } from "./test-cluster.js";
+import type { QuireError, Topic } from "../../src/client/index.ts";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { makeLeader } from "./make-leader.ts";
+import { SpawnedBroker } from "./spawned-broker.ts";
+import { until } from "./test-cluster.ts";
 
 const MIB = 1024 * 1024;
 const RECORD_BYTES = 64 * 1024;

@@ -4,14 +4,14 @@
  */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { QuireError } from "../../src/base/errors.js";
-import type { Quire } from "../../src/client/index.js";
-import { fromStatus } from "../../src/wire/status.js";
-import { allMethods, isInstalled } from "../support/all-methods.js";
-import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
-import { type Message, Stubs } from "../support/stubs.js";
-import { methodExamples as allExamples } from "./method-examples.js";
-import { until } from "./test-cluster.js";
+import { QuireError } from "../../src/base/errors.ts";
+import type { Quire } from "../../src/client/index.ts";
+import { fromStatus } from "../../src/wire/status.ts";
+import { allMethods, isInstalled } from "../support/all-methods.ts";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.ts";
+import { type Message, Stubs } from "../support/stubs.ts";
+import { methodExamples as allExamples } from "./method-examples.ts";
+import { until } from "./test-cluster.ts";
 
 let cluster: InProcessCluster;
 let admin: Quire;

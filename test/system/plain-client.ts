@@ -6,7 +6,7 @@ import { createRequire } from "node:module";
 import path from "node:path";
 import * as grpc from "@grpc/grpc-js";
 import { loadSync, type MessageTypeDefinition } from "@grpc/proto-loader";
-import { protoRoot, publicProtoFiles } from "../support/load-proto.js";
+import { protoRoot, publicProtoFiles } from "../support/load-proto.ts";
 
 /** A message of proto-loader, whose fields a test knows. */
 // biome-ignore lint/suspicious/noExplicitAny: generated stubs have no types, and the assertions check the values.

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { ReusedQuire } from "../support/reused-quire.js";
-import { until } from "./test-cluster.js";
+import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.ts";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { ReusedQuire } from "../support/reused-quire.ts";
+import { until } from "./test-cluster.ts";
 
 /** The status and text of an answer, or undefined if the connection failed. */
 const probe = (url: string): Promise<string | undefined> =>

@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parse, stringify } from "yaml";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { until } from "./test-cluster.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { until } from "./test-cluster.ts";
 
 interface Configuration {
   rule_files: string[];

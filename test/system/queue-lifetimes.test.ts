@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import type { Job, JobEvent } from "../../src/client/index.js";
-import { startMemoryCluster } from "../support/memory-cluster.js";
-import { createJobs, GROUP, gate, numbers, sorted } from "./queue-workload.js";
+import type { Job, JobEvent } from "../../src/client/index.ts";
+import { startMemoryCluster } from "../support/memory-cluster.ts";
+import { createJobs, GROUP, gate, numbers, sorted } from "./queue-workload.ts";
 
 const { cluster, quire, until, untilQueue } = await startMemoryCluster();
 after(() => cluster.stop());

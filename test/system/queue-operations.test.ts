@@ -1,15 +1,15 @@
 /** What operators see of queue groups and do with them: the command line, the console's requests, and the metrics. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { Queue, QueueStatistics, Quire, StatisticsPage } from "../../src/client/index.js";
-import type { JobsAnswer, SchedulesAnswer } from "../../src/console/api/messages.js";
-import { serveApi } from "../console/api/harness.js";
-import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
-import { ReusedQuire, type ReusedQuireOptions } from "../support/reused-quire.js";
-import type { QuireResult } from "../support/run-quire.js";
-import { Stubs } from "../support/stubs.js";
-import { gate, numbers, untilQueue } from "./queue-workload.js";
-import { until } from "./test-cluster.js";
+import type { Queue, QueueStatistics, Quire, StatisticsPage } from "../../src/client/index.ts";
+import type { JobsAnswer, SchedulesAnswer } from "../../src/console/api/messages.ts";
+import { serveApi } from "../console/api/harness.ts";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.ts";
+import { ReusedQuire, type ReusedQuireOptions } from "../support/reused-quire.ts";
+import type { QuireResult } from "../support/run-quire.ts";
+import { Stubs } from "../support/stubs.ts";
+import { gate, numbers, untilQueue } from "./queue-workload.ts";
+import { until } from "./test-cluster.ts";
 
 let cluster: InProcessCluster;
 let client: Quire;

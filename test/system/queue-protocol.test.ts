@@ -5,10 +5,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import type { Quire } from "../../src/client/index.js";
-import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
-import { type Message, type Stream, Stubs } from "../support/stubs.js";
-import { createJobs, GROUP, numbers, untilQueue } from "./queue-workload.js";
+import type { Quire } from "../../src/client/index.ts";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.ts";
+import { type Message, type Stream, Stubs } from "../support/stubs.ts";
+import { createJobs, GROUP, numbers, untilQueue } from "./queue-workload.ts";
 
 const Outcome = { fail: 1, deadLetter: 3, release: 4, progress: 5 };
 let cluster: InProcessCluster;

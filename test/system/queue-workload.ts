@@ -1,5 +1,5 @@
-import type { CreateTopicOptions, Queue, QueueDescription, Quire, Topic } from "../../src/client/index.js";
-import { until } from "../support/until.js";
+import type { CreateTopicOptions, Queue, QueueDescription, Quire, Topic } from "../../src/client/index.ts";
+import { until } from "../support/until.ts";
 
 export const GROUP = "workers";
 

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
-import type { Job } from "../../src/client/index.js";
-import { startMemoryCluster } from "../support/memory-cluster.js";
-import { createJobs, GROUP, gate, numbers, sorted } from "./queue-workload.js";
+import type { Job } from "../../src/client/index.ts";
+import { startMemoryCluster } from "../support/memory-cluster.ts";
+import { createJobs, GROUP, gate, numbers, sorted } from "./queue-workload.ts";
 
 const { cluster, quire, until, untilQueue } = await startMemoryCluster();
 after(() => cluster.stop());

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError, type Topic } from "quiremq";
-import { METADATA_REPLICA_SET } from "../../src/base/ids.js";
-import { Scenario, SECOND_MS } from "../simulation/scenarios/scenario.js";
-import { CheckedLoad } from "./checked-load.js";
+import { METADATA_REPLICA_SET } from "../../src/base/ids.ts";
+import { Scenario, SECOND_MS } from "../simulation/scenarios/scenario.ts";
+import { CheckedLoad } from "./checked-load.ts";
 
 async function valuesOf(topic: Topic<number>): Promise<number[]> {
   const values: number[] = [];

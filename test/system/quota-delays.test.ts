@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ConnectOptions, ThrottleEvent } from "../../src/client/index.js";
-import { GROUP, numbers, Scenario, SECOND_MS } from "../simulation/scenarios/scenario.js";
+import type { ConnectOptions, ThrottleEvent } from "../../src/client/index.ts";
+import { GROUP, numbers, Scenario, SECOND_MS } from "../simulation/scenarios/scenario.ts";
 
 async function connectAs(scenario: Scenario, clientId: string, options: Omit<ConnectOptions, "brokers"> = {}) {
   const events: ThrottleEvent[] = [];

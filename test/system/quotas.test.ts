@@ -1,12 +1,12 @@
 /** Quotas on real connections. quota-delays.test.ts has the tests that race with time limits. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { Quota } from "../../src/base/access/access.js";
-import type { ConnectOptions, Quire, ThrottleEvent } from "../../src/client/index.js";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { Stubs } from "../support/stubs.js";
-import { createJobs, numbers } from "./queue-workload.js";
-import { until } from "./test-cluster.js";
+import type { Quota } from "../../src/base/access/access.ts";
+import type { ConnectOptions, Quire, ThrottleEvent } from "../../src/client/index.ts";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { Stubs } from "../support/stubs.ts";
+import { createJobs, numbers } from "./queue-workload.ts";
+import { until } from "./test-cluster.ts";
 
 let cluster: InProcessCluster;
 let admin: Quire;

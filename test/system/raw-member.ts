@@ -1,7 +1,7 @@
-import type { QuireError } from "../../src/base/errors.js";
-import { fromGrpcError } from "../../src/wire/status.js";
-import type { Message } from "../support/stubs.js";
-import { Stubs } from "../support/stubs.js";
+import type { QuireError } from "../../src/base/errors.ts";
+import { fromGrpcError } from "../../src/wire/status.ts";
+import type { Message } from "../support/stubs.ts";
+import { Stubs } from "../support/stubs.ts";
 
 export interface OwnedPartition {
   readonly topic: string;

@@ -4,13 +4,13 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { type TestContext, test } from "node:test";
-import { QuireError } from "../../src/base/errors.js";
-import { exitCodeOf } from "../../src/cli/command-line/exit-codes.js";
-import { encodeCheckedJson } from "../../src/core/storage/checked-json.js";
-import { InProcessBroker } from "../support/in-process-broker.js";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { runQuire } from "../support/run-quire.js";
-import { WAIT_MS_MAX } from "../support/until.js";
+import { QuireError } from "../../src/base/errors.ts";
+import { exitCodeOf } from "../../src/cli/command-line/exit-codes.ts";
+import { encodeCheckedJson } from "../../src/core/storage/checked-json.ts";
+import { InProcessBroker } from "../support/in-process-broker.ts";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { runQuire } from "../support/run-quire.ts";
+import { WAIT_MS_MAX } from "../support/until.ts";
 
 /** Runs `quire server`, which must fail with a single line on standard error. Returns this line. */
 async function commandRefusal(

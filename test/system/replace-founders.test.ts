@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test } from "node:test";
 import { bytes } from "quiremq";
-import { InProcessBroker } from "../support/in-process-broker.js";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { ReusedQuire } from "../support/reused-quire.js";
-import { runQuire } from "../support/run-quire.js";
-import { WAIT_MS_MAX } from "../support/until.js";
-import { CheckedLoad } from "./checked-load.js";
-import { SpawnedBroker } from "./spawned-broker.js";
-import { until } from "./test-cluster.js";
+import { InProcessBroker } from "../support/in-process-broker.ts";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { ReusedQuire } from "../support/reused-quire.ts";
+import { runQuire } from "../support/run-quire.ts";
+import { WAIT_MS_MAX } from "../support/until.ts";
+import { CheckedLoad } from "./checked-load.ts";
+import { SpawnedBroker } from "./spawned-broker.ts";
+import { until } from "./test-cluster.ts";
 
 test("all founders are replaced under load, and a founder's node id returns only with an empty folder", async () => {
   await using cluster = await InProcessCluster.start();

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { Quire } from "../../src/client/index.js";
-import { runQuire } from "../support/run-quire.js";
-import { until } from "../support/until.js";
-import { configOf, parent, withBroker } from "../tools/doctor/stopped-broker.js";
+import type { Quire } from "../../src/client/index.ts";
+import { runQuire } from "../support/run-quire.ts";
+import { until } from "../support/until.ts";
+import { configOf, parent, withBroker } from "../tools/doctor/stopped-broker.ts";
 
 test("quire restore --attach shows its plan, and continues the topic of a lost cluster", async () => {
   const folder = fs.mkdtempSync(join(parent, "attach-"));

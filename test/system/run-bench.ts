@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ReusedQuire } from "../support/reused-quire.js";
-import type { QuireResult } from "../support/run-quire.js";
+import { ReusedQuire } from "../support/reused-quire.ts";
+import type { QuireResult } from "../support/run-quire.ts";
 
 interface Quantiles {
   readonly samples: number;

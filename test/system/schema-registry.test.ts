@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { bytes, connect } from "../../src/client/index.js";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { runQuire } from "../support/run-quire.js";
-import { framed, startRegistry } from "../tools/registry/mock-registry.js";
+import { bytes, connect } from "../../src/client/index.ts";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { runQuire } from "../support/run-quire.ts";
+import { framed, startRegistry } from "../tools/registry/mock-registry.ts";
 
 const ORDER = { type: "record", name: "Order", fields: [{ name: "amount", type: "int" }] };
 

@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Quire } from "../../src/client/index.js";
-import { makeCertificates, type TestCertificates } from "../support/certificates.js";
-import { type ClusterOptions, InProcessCluster } from "../support/in-process-cluster.js";
-import type { TestCluster } from "./test-cluster.js";
+import type { Quire } from "../../src/client/index.ts";
+import { makeCertificates, type TestCertificates } from "../support/certificates.ts";
+import { type ClusterOptions, InProcessCluster } from "../support/in-process-cluster.ts";
+import type { TestCluster } from "./test-cluster.ts";
 
 export interface SecureBroker {
   readonly cluster: InProcessCluster | TestCluster;

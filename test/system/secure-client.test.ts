@@ -4,11 +4,11 @@ import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { inspect } from "node:util";
-import type { ConnectOptions, Quire, QuireError, RuleOptions } from "../../src/client/index.js";
-import { MockProvider, signingKey } from "../server/security/logins/mock-provider.js";
-import { makeCertificates } from "../support/certificates.js";
-import { startSecureBroker } from "./secure-broker.js";
-import { until } from "./test-cluster.js";
+import type { ConnectOptions, Quire, QuireError, RuleOptions } from "../../src/client/index.ts";
+import { MockProvider, signingKey } from "../server/security/logins/mock-provider.ts";
+import { makeCertificates } from "../support/certificates.ts";
+import { startSecureBroker } from "./secure-broker.ts";
+import { until } from "./test-cluster.ts";
 
 const HOUR_MS = 3_600_000;
 

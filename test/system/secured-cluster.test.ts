@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import type { Quire, Topic } from "../../src/client/index.js";
-import { NODE_IDS, SecuredCluster } from "../support/secured-cluster.js";
-import { CheckedLoad } from "./checked-load.js";
-import { makeLeader } from "./make-leader.js";
-import { until } from "./test-cluster.js";
+import type { Quire, Topic } from "../../src/client/index.ts";
+import { NODE_IDS, SecuredCluster } from "../support/secured-cluster.ts";
+import { CheckedLoad } from "./checked-load.ts";
+import { makeLeader } from "./make-leader.ts";
+import { until } from "./test-cluster.ts";
 
 /** For a longer run: `FAULT_ROUNDS=60 npm test -- secured-cluster`. */
 const ROUNDS = Number(process.env["FAULT_ROUNDS"] ?? (process.env["TEST_THOROUGH"] === "1" ? 4 : 2));

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
-import type { InProcessCluster } from "../support/in-process-cluster.js";
+import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.ts";
+import type { InProcessCluster } from "../support/in-process-cluster.ts";
 
 /**
  * One broker of an `InProcessCluster` in a process of its own, so that a test can kill it without paying for the

@@ -1,6 +1,6 @@
-import type { InProcessCluster } from "../support/in-process-cluster.js";
-import { Stubs } from "../support/stubs.js";
-import { until } from "../support/until.js";
+import type { InProcessCluster } from "../support/in-process-cluster.ts";
+import { Stubs } from "../support/stubs.ts";
+import { until } from "../support/until.ts";
 
 /**
  * The first transaction of a cluster creates its coordinators. Stubs do not retry, so they must not race these

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { toQuireError } from "../../src/base/errors.js";
-import { Machine } from "../../src/testing/kernel/machine.js";
-import { callUnary } from "../../src/wire/call.js";
-import { statisticsService } from "../../src/wire/services.js";
-import type { Channel } from "../../src/wire/transport.js";
-import { Scenario, SECOND_MS } from "../simulation/scenarios/scenario.js";
+import { toQuireError } from "../../src/base/errors.ts";
+import { Machine } from "../../src/testing/kernel/machine.ts";
+import { callUnary } from "../../src/wire/call.ts";
+import { statisticsService } from "../../src/wire/services.ts";
+import type { Channel } from "../../src/wire/transport.ts";
+import { Scenario, SECOND_MS } from "../simulation/scenarios/scenario.ts";
 
 /** Returns the number of records written per second, by the time of the step, as a broker knows it. */
 async function recordsIn(broker: Channel): Promise<ReadonlyMap<number, number>> {

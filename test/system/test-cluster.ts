@@ -2,12 +2,12 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { type ConnectOptions, connect, type Quire } from "quiremq";
-import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
-import type { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
-import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.js";
-import type { LogLine } from "../support/in-process-broker.js";
-import type { ClusterOptions } from "../support/in-process-cluster.js";
-import { WAIT_MS_MAX, until as waitUntil } from "../support/until.js";
+import { untilClusterComplete } from "../../src/cli/status/until-complete.ts";
+import type { BrokerProcess } from "../../src/tools/local-cluster/broker-process.ts";
+import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.ts";
+import type { LogLine } from "../support/in-process-broker.ts";
+import type { ClusterOptions } from "../support/in-process-cluster.ts";
+import { WAIT_MS_MAX, until as waitUntil } from "../support/until.ts";
 
 /** Waits until `condition` returns true. @throws Error with `what` after a time limit */
 export const until = (what: string, condition: () => boolean | Promise<boolean>): Promise<void> =>

@@ -4,10 +4,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import { newRemovals } from "../../src/tools/cluster-file/risks/new-removals.js";
-import { ReusedQuire } from "../support/reused-quire.js";
-import { startTransactionBroker } from "../support/transaction-broker.js";
-import { until } from "./test-cluster.js";
+import { newRemovals } from "../../src/tools/cluster-file/risks/new-removals.ts";
+import { ReusedQuire } from "../support/reused-quire.ts";
+import { startTransactionBroker } from "../support/transaction-broker.ts";
+import { until } from "./test-cluster.ts";
 
 const commands = new ReusedQuire();
 const root = mkdtempSync(join(tmpdir(), "quire-test-"));

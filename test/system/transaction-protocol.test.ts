@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import type { Quire, ReadOptions } from "../../src/client/index.js";
-import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
-import { releasedVersion } from "../support/released-version.js";
-import { type Message, Stubs } from "../support/stubs.js";
-import { startCoordinators } from "./start-coordinators.js";
-import { until } from "./test-cluster.js";
+import type { Quire, ReadOptions } from "../../src/client/index.ts";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.ts";
+import { releasedVersion } from "../support/released-version.ts";
+import { type Message, Stubs } from "../support/stubs.ts";
+import { startCoordinators } from "./start-coordinators.ts";
+import { until } from "./test-cluster.ts";
 
 const MINUTES_MS = 600_000;
 let cluster: InProcessCluster;

@@ -6,10 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { connect } from "quiremq";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { freePortBase } from "../support/dev-ports.js";
-import { QUIRE } from "../support/run-quire.js";
-import { until } from "./test-cluster.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { freePortBase } from "../support/dev-ports.ts";
+import { QUIRE } from "../support/run-quire.ts";
+import { until } from "./test-cluster.ts";
 
 /** Starts a command that runs brokers, waits until it prints `ready`, and then closes its output. */
 async function startUnread(

@@ -3,14 +3,14 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { connect, type Quire } from "quiremq";
-import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
-import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { type ReleasedVersion, releasedVersion } from "../support/released-version.js";
-import { runQuire } from "../support/run-quire.js";
-import { isWhole, MixedCluster, NODE_IDS } from "./mixed-cluster.js";
-import { numbers, sorted, untilQueue } from "./queue-workload.js";
-import { until } from "./test-cluster.js";
+import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.ts";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { type ReleasedVersion, releasedVersion } from "../support/released-version.ts";
+import { runQuire } from "../support/run-quire.ts";
+import { isWhole, MixedCluster, NODE_IDS } from "./mixed-cluster.ts";
+import { numbers, sorted, untilQueue } from "./queue-workload.ts";
+import { until } from "./test-cluster.ts";
 
 const found = releasedVersion("0.2.0");
 const released = found as ReleasedVersion;
@@ -102,7 +102,7 @@ test("a cluster of 0.2.0 keeps its jobs, schedules and groups through an upgrade
     releaseHasHttp: true,
   });
   await Promise.all(NODE_IDS.map((nodeId) => cluster.run(nodeId, "released")));
-  const oldClient = (await import(pathToFileURL(released.client).href)) as typeof import("../../src/client/index.js");
+  const oldClient = (await import(pathToFileURL(released.client).href)) as typeof import("../../src/client/index.ts");
   await using old = await oldClient.connect({ brokers: cluster.addresses });
   await using quire = await connect({ brokers: cluster.addresses });
   const settled = (what: string): Promise<void> => until(what, () => isWhole(quire).catch(() => false));

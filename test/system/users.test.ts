@@ -6,12 +6,12 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, test } from "node:test";
-import type { QuireError, Reason } from "../../src/base/errors.js";
-import { MockProvider, signingKey } from "../server/security/logins/mock-provider.js";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { refusal } from "../support/refusals.js";
-import { type Message, Stubs } from "../support/stubs.js";
-import { until } from "./test-cluster.js";
+import type { QuireError, Reason } from "../../src/base/errors.ts";
+import { MockProvider, signingKey } from "../server/security/logins/mock-provider.ts";
+import { InProcessCluster } from "../support/in-process-cluster.ts";
+import { refusal } from "../support/refusals.ts";
+import { type Message, Stubs } from "../support/stubs.ts";
+import { until } from "./test-cluster.ts";
 
 const key = await signingKey("key");
 let provider: MockProvider;

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Topic } from "../../src/client/index.js";
-import type { TestCluster } from "../../src/testing/index.js";
-import { clusterWithTopic, Inbox, leaderOf } from "./support.js";
+import type { Topic } from "../../src/client/index.ts";
+import type { TestCluster } from "../../src/testing/index.ts";
+import { clusterWithTopic, Inbox, leaderOf } from "./support.ts";
 
 async function valuesOf(topic: Topic<number>): Promise<number[]> {
   const values: number[] = [];

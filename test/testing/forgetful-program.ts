@@ -1,5 +1,5 @@
 /** Leaves a cluster with a worker, a consumer, a schedule and a dead broker behind. */
-import { startTestCluster } from "../../src/testing/index.js";
+import { startTestCluster } from "../../src/testing/index.ts";
 
 const cluster = await startTestCluster();
 const topic = (await cluster.connect()).topic("numbers");

@@ -4,11 +4,11 @@ import { createRequire } from "node:module";
 import { describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { InvariantError } from "../../src/base/assert.js";
-import { QuireError } from "../../src/client/index.js";
-import { startTestCluster, type TestClusterOptions } from "../../src/testing/index.js";
-import { TestMachine } from "../../src/testing/test-machine.js";
-import { clusterWithTopic, leaderOf } from "./support.js";
+import { InvariantError } from "../../src/base/assert.ts";
+import { QuireError } from "../../src/client/index.ts";
+import { startTestCluster, type TestClusterOptions } from "../../src/testing/index.ts";
+import { TestMachine } from "../../src/testing/test-machine.ts";
+import { clusterWithTopic, leaderOf } from "./support.ts";
 
 /** Returns what a test can see of a run with two competing workers, retries and a failover. */
 async function historyOf(seed: number): Promise<string[]> {
@@ -89,7 +89,7 @@ test("a broken invariant in a broker fails the test's calls and `stop`, and not 
 describe("beside each other", { concurrency: true }, () => {
   test("a process ends although its cluster was never stopped", async () => {
     const { stdout } = await promisify(execFile)(process.execPath, [
-      fileURLToPath(new URL("./forgetful-program.js", import.meta.url)),
+      fileURLToPath(new URL("./forgetful-program.ts", import.meta.url)),
     ]);
     assert.equal(stdout, "forgotten\n");
   });

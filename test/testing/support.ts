@@ -1,6 +1,6 @@
 import type { TestContext } from "node:test";
-import type { Topic } from "../../src/client/index.js";
-import { startTestCluster, type TestClusterOptions } from "../../src/testing/index.js";
+import type { Topic } from "../../src/client/index.ts";
+import { startTestCluster, type TestClusterOptions } from "../../src/testing/index.ts";
 
 /** Starts a cluster that ends with the test, and creates a topic with one partition. */
 export async function clusterWithTopic(t: TestContext, options: TestClusterOptions = {}) {

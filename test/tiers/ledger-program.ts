@@ -5,15 +5,15 @@
 import { appendFileSync, mkdirSync, readdirSync, rmSync, statfsSync } from "node:fs";
 import { join } from "node:path";
 import { bytes, connect } from "quiremq";
-import { MIB } from "../../src/base/limits.js";
-import { untilComplete } from "../../src/cli/status/until-complete.js";
-import type { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
-import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.js";
-import { runTool } from "../faults/run-tool.js";
-import { S3Server, type S3ServerName } from "../support/s3-server.js";
-import { until, WAIT_MS_MAX } from "../support/until.js";
-import { withoutCloud } from "../support/without-cloud.js";
-import { Ledger, PARTITIONS } from "./ledger.js";
+import { MIB } from "../../src/base/limits.ts";
+import { untilComplete } from "../../src/cli/status/until-complete.ts";
+import type { BrokerProcess } from "../../src/tools/local-cluster/broker-process.ts";
+import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.ts";
+import { runTool } from "../faults/run-tool.ts";
+import { S3Server, type S3ServerName } from "../support/s3-server.ts";
+import { until, WAIT_MS_MAX } from "../support/until.ts";
+import { withoutCloud } from "../support/without-cloud.ts";
+import { Ledger, PARTITIONS } from "./ledger.ts";
 
 export interface LedgerRun {
   readonly server: S3ServerName;

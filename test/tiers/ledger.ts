@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { KIB, MIB } from "../../src/base/limits.js";
-import type { Topic } from "../../src/client/index.js";
+import { KIB, MIB } from "../../src/base/limits.ts";
+import type { Topic } from "../../src/client/index.ts";
 
 export const PARTITIONS = 2;
 const VALUE_BYTES_MAX = 192 * KIB;

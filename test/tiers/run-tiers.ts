@@ -7,13 +7,13 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
-import { MIB } from "../../src/base/limits.js";
-import { interruption } from "../../src/cli/command-line/signals.js";
-import { missingS3Server, S3_SERVERS, type S3ServerName } from "../support/s3-server.js";
-import type { LedgerRun } from "./ledger-program.js";
+import { MIB } from "../../src/base/limits.ts";
+import { interruption } from "../../src/cli/command-line/signals.ts";
+import { missingS3Server, S3_SERVERS, type S3ServerName } from "../support/s3-server.ts";
+import type { LedgerRun } from "./ledger-program.ts";
 
 const NAMESPACES = ["--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
-const PROGRAM = fileURLToPath(new URL("ledger-program.js", import.meta.url));
+const PROGRAM = fileURLToPath(new URL("ledger-program.ts", import.meta.url));
 /** Room for the databases, the reserve and two segments of each partition. */
 const DISK_MIB_MIN = 24;
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Difference } from "../support/finder/difference.js";
-import { findDifferences } from "../support/finder/find-differences.js";
-import { mismatchesOf } from "../support/finder/mismatch.js";
-import type { Subject } from "../support/finder/subject.js";
+import type { Difference } from "../support/finder/difference.ts";
+import { findDifferences } from "../support/finder/find-differences.ts";
+import { mismatchesOf } from "../support/finder/mismatch.ts";
+import type { Subject } from "../support/finder/subject.ts";
 
 type Step = "add" | "clear" | "other" | "count";
 

@@ -1,7 +1,7 @@
 /**
  * Arbitrary messages of the methods that have a hand-written codec. Both this codec and the generated one take them.
  */
-import * as fc from "../support/fast-check.js";
+import * as fc from "../support/fast-check.ts";
 
 export const int64 = fc.oneof(
   fc.integer(),

@@ -1,8 +1,8 @@
 /** The codec of Work requests, with results as the generated codec has them. */
-import { PackedResults } from "../../src/base/queues/packed-results.js";
-import { workRequestCodec } from "../../src/wire/codecs/work-codec.js";
-import type { WorkRequest } from "../../src/wire/generated/messages.js";
-import type { Codec } from "../../src/wire/method.js";
+import { PackedResults } from "../../src/base/queues/packed-results.ts";
+import { workRequestCodec } from "../../src/wire/codecs/work-codec.ts";
+import type { WorkRequest } from "../../src/wire/generated/messages.ts";
+import type { Codec } from "../../src/wire/method.ts";
 
 export const plainWorkRequestCodec: Codec<WorkRequest> = {
   encode: (request) =>

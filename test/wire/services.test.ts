@@ -3,11 +3,11 @@ import net from "node:net";
 import { test } from "node:test";
 import * as grpc from "@grpc/grpc-js";
 import type { MethodDefinition } from "@grpc/proto-loader";
-import { QuireError } from "../../src/base/errors.js";
-import { callUnary, openBidi } from "../../src/wire/call.js";
-import type { FetchService } from "../../src/wire/generated/services.js";
-import { type Handlers, MalformedRequest } from "../../src/wire/method.js";
-import { refuseMalformed } from "../../src/wire/server/refuse-malformed.js";
+import { QuireError } from "../../src/base/errors.ts";
+import { callUnary, openBidi } from "../../src/wire/call.ts";
+import type { FetchService } from "../../src/wire/generated/services.ts";
+import { type Handlers, MalformedRequest } from "../../src/wire/method.ts";
+import { refuseMalformed } from "../../src/wire/server/refuse-malformed.ts";
 import {
   adminService,
   clusterService,
@@ -16,9 +16,9 @@ import {
   produceService,
   securityService,
   statisticsService,
-} from "../../src/wire/services.js";
-import { fromGrpcError, toServiceError } from "../../src/wire/status.js";
-import { loadProto, publicProtoFiles } from "../support/load-proto.js";
+} from "../../src/wire/services.ts";
+import { fromGrpcError, toServiceError } from "../../src/wire/status.ts";
+import { loadProto, publicProtoFiles } from "../support/load-proto.ts";
 
 test("every method of the .proto files has a definition", () => {
   const definitions = loadProto(publicProtoFiles);

@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as grpc from "@grpc/grpc-js";
 import type { MessageTypeDefinition } from "@grpc/proto-loader";
-import { QuireError, REASONS, type Reason } from "../../src/base/errors.js";
-import { limits } from "../../src/base/limits.js";
-import { readStatus, writeStatusFields } from "../../src/wire/codecs/batch-codec.js";
-import { ProtoReader } from "../../src/wire/protobuf/proto-reader.js";
-import { encode } from "../../src/wire/protobuf/proto-writer.js";
-import { fromGrpcError, fromStatus, statusBytes, toServiceError, toStatus } from "../../src/wire/status.js";
-import * as fc from "../support/fast-check.js";
-import { loadProto } from "../support/load-proto.js";
-import { record, text } from "./message-arbitraries.js";
+import { QuireError, REASONS, type Reason } from "../../src/base/errors.ts";
+import { limits } from "../../src/base/limits.ts";
+import { readStatus, writeStatusFields } from "../../src/wire/codecs/batch-codec.ts";
+import { ProtoReader } from "../../src/wire/protobuf/proto-reader.ts";
+import { encode } from "../../src/wire/protobuf/proto-writer.ts";
+import { fromGrpcError, fromStatus, statusBytes, toServiceError, toStatus } from "../../src/wire/status.ts";
+import * as fc from "../support/fast-check.ts";
+import { loadProto } from "../support/load-proto.ts";
+import { record, text } from "./message-arbitraries.ts";
 
 const reason = fc.constantFrom(...(Object.keys(REASONS) as Reason[]));
 const error = record({

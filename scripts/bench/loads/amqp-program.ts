@@ -1,9 +1,9 @@
 /** A publisher with confirms and a consumer for each queue, as in RabbitMQ's PerfTest. */
 import { once } from "node:events";
 import { type ConfirmChannel, connect } from "amqplib";
-import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
-import { ownCpuUs } from "../costs.js";
-import { perSecond, quantile, type Work } from "../scenario.js";
+import { serveParent } from "../../../src/tools/bench/workers/worker-process.ts";
+import { ownCpuUs } from "../costs.ts";
+import { perSecond, quantile, type Work } from "../scenario.ts";
 
 const EXCHANGE = "amq.direct";
 const BODY_BYTES = 1_024;

@@ -1,10 +1,10 @@
 /** Confirmed AMQP messages through quorum queues, on Quire and on RabbitMQ. */
-import { startCluster } from "../cluster.js";
-import { cpuMeter } from "../costs.js";
-import { startRabbitmq } from "../peers/rabbitmq.js";
-import { startWorker } from "../programs.js";
-import type { Meter, Scenario, Setup, Turn } from "../scenario.js";
-import type { AmqpCalls, AmqpPlan, Locator } from "./amqp-program.js";
+import { startCluster } from "../cluster.ts";
+import { cpuMeter } from "../costs.ts";
+import { startRabbitmq } from "../peers/rabbitmq.ts";
+import { startWorker } from "../programs.ts";
+import type { Meter, Scenario, Setup, Turn } from "../scenario.ts";
+import type { AmqpCalls, AmqpPlan, Locator } from "./amqp-program.ts";
 
 /** One message at a time gives V8 only a few thousand calls in half a minute, which leaves a broker uncompiled. */
 const WARM_UP_SECONDS = 60;
@@ -16,7 +16,7 @@ const PARTS: ReadonlyMap<string, Locator> = new Map([
 ]);
 
 async function warmUpClient(setup: Setup, plan: AmqpPlan, meter: Meter): Promise<Turn> {
-  const client = startWorker<AmqpCalls>(new URL("amqp-program.js", import.meta.url), "clients");
+  const client = startWorker<AmqpCalls>(new URL("amqp-program.ts", import.meta.url), "clients");
   const turnMs = 1_000 * (setup.turnSeconds ?? TURN_SECONDS);
   for (const locator of PARTS.values()) await client.call("declare", plan, locator);
   const warmMs = performance.now() + 1_000 * (setup.warmUpSeconds ?? WARM_UP_SECONDS);

@@ -1,7 +1,7 @@
 /** A client that sends at a steady rate, and notes how long each message waits for its acknowledgement. */
-import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
-import type { Client } from "../builds.js";
-import { BODY, connectAmqp, QUORUM } from "./amqp-channels.js";
+import { serveParent } from "../../../src/tools/bench/workers/worker-process.ts";
+import type { Client } from "../builds.ts";
+import { BODY, connectAmqp, QUORUM } from "./amqp-channels.ts";
 
 const PERIOD_MS = 10;
 /** The least wait with which a failed message counts. */

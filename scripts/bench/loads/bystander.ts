@@ -1,10 +1,10 @@
 /** Measures how much one heavy program delays the small clients of the same cluster. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { announcePhase } from "../../../src/tools/bench/probes/announce-phase.js";
-import { startCluster } from "../cluster.js";
-import { type Figures, type Load, quantile, type Scenario } from "../scenario.js";
-import { HEAVY_PROGRAMS } from "./heavy-programs.js";
-import { startBystander, type Waits } from "./start-bystander.js";
+import { announcePhase } from "../../../src/tools/bench/probes/announce-phase.ts";
+import { startCluster } from "../cluster.ts";
+import { type Figures, type Load, quantile, type Scenario } from "../scenario.ts";
+import { HEAVY_PROGRAMS } from "./heavy-programs.ts";
+import { startBystander, type Waits } from "./start-bystander.ts";
 
 function figuresOf(protocol: string, quiet: Waits = [], beside: Waits = []): Figures {
   return {

@@ -3,15 +3,15 @@
  * costs the same with all.
  */
 import { randomUUID } from "node:crypto";
-import { compressionOption } from "../../../src/cli/options/shared-options.js";
-import type { CompressionName, Quire, Topic } from "../../../src/client/index.js";
-import { jsonEvents } from "../../../src/tools/bench/workers/json-events.js";
-import { until } from "../../../test/support/until.js";
-import type { Client } from "../builds.js";
-import { startCluster } from "../cluster.js";
-import { CLIENT_CPU, cpuLabel, ownCpuUs } from "../costs.js";
-import { leavingDiskQuiet } from "../leaving-disk-quiet.js";
-import { type Figures, type Load, perSecond, type Work } from "../scenario.js";
+import { compressionOption } from "../../../src/cli/options/shared-options.ts";
+import type { CompressionName, Quire, Topic } from "../../../src/client/index.ts";
+import { jsonEvents } from "../../../src/tools/bench/workers/json-events.ts";
+import { until } from "../../../test/support/until.ts";
+import type { Client } from "../builds.ts";
+import { startCluster } from "../cluster.ts";
+import { CLIENT_CPU, cpuLabel, ownCpuUs } from "../costs.ts";
+import { leavingDiskQuiet } from "../leaving-disk-quiet.ts";
+import { type Figures, type Load, perSecond, type Work } from "../scenario.ts";
 
 /** The compressions share these times. */
 const [WARM_UP_SECONDS, TURN_SECONDS] = [20, 16];

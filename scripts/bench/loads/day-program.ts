@@ -2,10 +2,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectAmqp } from "amqplib";
 import { connectAsync } from "mqtt";
-import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
-import type { Client } from "../builds.js";
-import { quantile } from "../scenario.js";
-import type { DayPlan, DayTurn } from "./ordinary-day.js";
+import { serveParent } from "../../../src/tools/bench/workers/worker-process.ts";
+import type { Client } from "../builds.ts";
+import { quantile } from "../scenario.ts";
+import type { DayPlan, DayTurn } from "./ordinary-day.ts";
 
 const BODY_BYTES = 1_024;
 const PREFETCH = 50;

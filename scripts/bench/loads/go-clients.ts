@@ -4,14 +4,14 @@ import { createHash, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { cachedFolder, ROOT } from "../builds.js";
-import { CLIENT_CPU, cpuLabel } from "../costs.js";
-import { missingJava } from "../java.js";
-import { leavingDiskQuiet } from "../leaving-disk-quiet.js";
-import { lineAsker, startProgram } from "../programs.js";
-import type { Figures, Scenario, Setup, Work } from "../scenario.js";
-import { type Brokers, type KafkaLoad, onKafka, onQuire, startQuire, WARM_UP_SECONDS } from "./kafka-brokers.js";
-import type { DayTurn } from "./ordinary-day.js";
+import { cachedFolder, ROOT } from "../builds.ts";
+import { CLIENT_CPU, cpuLabel } from "../costs.ts";
+import { missingJava } from "../java.ts";
+import { leavingDiskQuiet } from "../leaving-disk-quiet.ts";
+import { lineAsker, startProgram } from "../programs.ts";
+import type { Figures, Scenario, Setup, Work } from "../scenario.ts";
+import { type Brokers, type KafkaLoad, onKafka, onQuire, startQuire, WARM_UP_SECONDS } from "./kafka-brokers.ts";
+import type { DayTurn } from "./ordinary-day.ts";
 
 const SOURCES = join(ROOT, "scripts", "bench", "loads", "go");
 /** Kafka's default for `flush.messages`. */

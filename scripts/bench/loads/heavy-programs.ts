@@ -2,12 +2,12 @@
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import type { Topic } from "../../../src/client/index.js";
-import type { Cluster } from "../cluster.js";
-import { createFolder, runProgram, startWorker } from "../programs.js";
-import type { Setup } from "../scenario.js";
-import { BODY, connectAmqp, QUORUM } from "./amqp-channels.js";
-import type { MqttCalls } from "./mqtt-program.js";
+import type { Topic } from "../../../src/client/index.ts";
+import type { Cluster } from "../cluster.ts";
+import { createFolder, runProgram, startWorker } from "../programs.ts";
+import type { Setup } from "../scenario.ts";
+import { BODY, connectAmqp, QUORUM } from "./amqp-channels.ts";
+import type { MqttCalls } from "./mqtt-program.ts";
 
 /** Prepares a program, and returns its heavy part. The cluster is new, and is discarded afterwards. */
 export type HeavyProgram = (cluster: Cluster, setup: Setup) => Promise<() => Promise<unknown>>;
@@ -66,7 +66,7 @@ export const HEAVY_PROGRAMS: Readonly<Record<string, HeavyProgram>> = {
 
   async "10,000 MQTT devices that reconnect"(cluster, setup) {
     const [addresses, count] = [cluster.local.listenerAddresses("mqtt"), sized(setup, 10_000)];
-    const devices = startWorker<MqttCalls>(new URL("mqtt-program.js", import.meta.url), "devices");
+    const devices = startWorker<MqttCalls>(new URL("mqtt-program.ts", import.meta.url), "devices");
     await devices.call("fillSessions", addresses, 0, count);
     await devices.call("fillRetained", addresses, count);
     const numbers = Array.from({ length: count }, (_, number) => number);

@@ -1,8 +1,8 @@
 /** A sender or a worker of Quire, BullMQ or RabbitMQ. Each job is acknowledged on its own. A flow counts as one job. */
 import { createRequire } from "node:module";
-import type { Job } from "../../../src/client/index.js";
-import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
-import type { Client } from "../builds.js";
+import type { Job } from "../../../src/client/index.ts";
+import { serveParent } from "../../../src/tools/bench/workers/worker-process.ts";
+import type { Client } from "../builds.ts";
 
 export interface JobPlan {
   readonly system: keyof typeof SYSTEMS;

@@ -1,13 +1,13 @@
 /** The loads of queue groups. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { QueueOptions } from "../../../src/client/index.js";
-import { until } from "../../../test/support/until.js";
-import { startCluster } from "../cluster.js";
-import { startWorker } from "../programs.js";
-import { type Load, type Meter, perSecond, quantile, type Setup, type Turn, type Work, warmUp } from "../scenario.js";
-import type { JobCalls, JobPlan } from "./job-program.js";
+import type { QueueOptions } from "../../../src/client/index.ts";
+import { until } from "../../../test/support/until.ts";
+import { startCluster } from "../cluster.ts";
+import { startWorker } from "../programs.ts";
+import { type Load, type Meter, perSecond, quantile, type Setup, type Turn, type Work, warmUp } from "../scenario.ts";
+import type { JobCalls, JobPlan } from "./job-program.ts";
 
-const PROGRAM = new URL("job-program.js", import.meta.url);
+const PROGRAM = new URL("job-program.ts", import.meta.url);
 const JOB_BYTES = 100;
 const PARTITIONS = 6;
 /**

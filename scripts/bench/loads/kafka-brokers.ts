@@ -1,8 +1,8 @@
 /** Runs the load of a Kafka client against Quire or against Kafka. */
-import { startCluster } from "../cluster.js";
-import { missingJava } from "../java.js";
-import { startKafka } from "../peers/kafka.js";
-import type { Load, Meter, Setup, Turn } from "../scenario.js";
+import { startCluster } from "../cluster.ts";
+import { missingJava } from "../java.ts";
+import { startKafka } from "../peers/kafka.ts";
+import type { Load, Meter, Setup, Turn } from "../scenario.ts";
 
 /**
  * Java needs this long to compile Kafka and its tools on two cores. After one minute, Kafka has only two thirds of its

@@ -2,12 +2,12 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ROOT } from "../builds.js";
-import { askerOf } from "../java.js";
-import { kafkaClassPath } from "../peers/kafka.js";
-import { startProgram } from "../programs.js";
-import { type Setup, type Work, warmUp } from "../scenario.js";
-import { type KafkaLoad, WARM_UP_SECONDS } from "./kafka-brokers.js";
+import { ROOT } from "../builds.ts";
+import { askerOf } from "../java.ts";
+import { kafkaClassPath } from "../peers/kafka.ts";
+import { startProgram } from "../programs.ts";
+import { type Setup, type Work, warmUp } from "../scenario.ts";
+import { type KafkaLoad, WARM_UP_SECONDS } from "./kafka-brokers.ts";
 
 const PROGRAM = join(ROOT, "scripts", "bench", "loads", "KafkaLoad.java");
 /**

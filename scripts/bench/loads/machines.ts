@@ -1,9 +1,9 @@
 /** The same load on three machines with one process each, and on three with four. All share the cores of this one. */
-import { sumOf } from "../../../src/base/algorithms/sum-of.js";
-import { RecordValues } from "../../../src/tools/bench/workers/record-values.js";
-import type { Client } from "../builds.js";
-import { BROKERS, startCluster } from "../cluster.js";
-import type { Scenario, Setup } from "../scenario.js";
+import { sumOf } from "../../../src/base/algorithms/sum-of.ts";
+import { RecordValues } from "../../../src/tools/bench/workers/record-values.ts";
+import type { Client } from "../builds.ts";
+import { BROKERS, startCluster } from "../cluster.ts";
+import type { Scenario, Setup } from "../scenario.ts";
 
 const PROCESSES = 4;
 const PARTITIONS = 48;

@@ -1,9 +1,9 @@
 import { Agent, request } from "node:http";
-import { RecordValues } from "../../../src/tools/bench/workers/record-values.js";
-import type { Client } from "../builds.js";
-import { type Cluster, startCluster } from "../cluster.js";
-import { CLIENT_CPU, ownCpuUs } from "../costs.js";
-import { type Load, perSecond, quantile, type Setup, type Turn, type Work, warmUp } from "../scenario.js";
+import { RecordValues } from "../../../src/tools/bench/workers/record-values.ts";
+import type { Client } from "../builds.ts";
+import { type Cluster, startCluster } from "../cluster.ts";
+import { CLIENT_CPU, ownCpuUs } from "../costs.ts";
+import { type Load, perSecond, quantile, type Setup, type Turn, type Work, warmUp } from "../scenario.ts";
 
 const WARM_UP_SECONDS = 30;
 

@@ -1,10 +1,10 @@
 /** One program declares thousands of quorum queues and publishes to all of them, while a bystander uses its own. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { startCluster } from "../cluster.js";
-import { type AmqpServers, startRabbitmq } from "../peers/rabbitmq.js";
-import { type Load, quantile, type Scenario, type Setup } from "../scenario.js";
-import { BODY, declareBound, openChannels } from "./amqp-channels.js";
-import { startBystander, type Waits } from "./start-bystander.js";
+import { startCluster } from "../cluster.ts";
+import { type AmqpServers, startRabbitmq } from "../peers/rabbitmq.ts";
+import { type Load, quantile, type Scenario, type Setup } from "../scenario.ts";
+import { BODY, declareBound, openChannels } from "./amqp-channels.ts";
+import { startBystander, type Waits } from "./start-bystander.ts";
 
 const CONNECTIONS = 10;
 const MESSAGES = 5;

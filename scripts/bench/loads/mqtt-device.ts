@@ -4,9 +4,9 @@
  */
 import { connect, type Socket } from "node:net";
 import { generate } from "mqtt-packet";
-import { splitAddress } from "../../../src/base/address.js";
-import { Head, NO_BYTES } from "../../../src/protocols/mqtt/listener/codec/packets.js";
-import type { Qos } from "../../../src/protocols/mqtt/model/message.js";
+import { splitAddress } from "../../../src/base/address.ts";
+import { Head, NO_BYTES } from "../../../src/protocols/mqtt/listener/codec/packets.ts";
+import type { Qos } from "../../../src/protocols/mqtt/model/message.ts";
 
 const PAYLOAD = Buffer.alloc(100, "x");
 /**

@@ -1,9 +1,9 @@
 /** The MQTT clients of all systems. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Qos } from "../../../src/protocols/mqtt/model/message.js";
-import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
-import { forEachNumber, perSecond, type Work } from "../scenario.js";
-import { Device, encodeMessage } from "./mqtt-device.js";
+import type { Qos } from "../../../src/protocols/mqtt/model/message.ts";
+import { serveParent } from "../../../src/tools/bench/workers/worker-process.ts";
+import { forEachNumber, perSecond, type Work } from "../scenario.ts";
+import { Device, encodeMessage } from "./mqtt-device.ts";
 
 export interface FlowPlan {
   /** Each has a name of its own. */

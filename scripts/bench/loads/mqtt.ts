@@ -1,13 +1,13 @@
 /** The loads of MQTT. Quire and its peers get the same clients. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { printMessage } from "../../../src/cli/output/print.js";
-import { DEFAULT_MQTT_TOPIC } from "../../../src/protocols/mqtt/model/mapping.js";
-import { type Cluster, startCluster } from "../cluster.js";
-import { PEAK_MEMORY } from "../costs.js";
-import { type MqttServers, startMosquitto, startNats } from "../peers/mqtt-servers.js";
-import { runProgram, startWorker } from "../programs.js";
-import { type Load, perSecond, type Scenario, type Setup, warmUp } from "../scenario.js";
-import type { FlowPlan, MqttCalls } from "./mqtt-program.js";
+import { printMessage } from "../../../src/cli/output/print.ts";
+import { DEFAULT_MQTT_TOPIC } from "../../../src/protocols/mqtt/model/mapping.ts";
+import { type Cluster, startCluster } from "../cluster.ts";
+import { PEAK_MEMORY } from "../costs.ts";
+import { type MqttServers, startMosquitto, startNats } from "../peers/mqtt-servers.ts";
+import { runProgram, startWorker } from "../programs.ts";
+import { type Load, perSecond, type Scenario, type Setup, warmUp } from "../scenario.ts";
+import type { FlowPlan, MqttCalls } from "./mqtt-program.ts";
 
 const SMOKE_CLIENTS = 10;
 /** Enough devices to reach every coordinator. */
@@ -27,7 +27,7 @@ export async function startQuire(setup: Setup): Promise<MqttServers & { readonly
 }
 
 export async function startClients(addresses: readonly string[]) {
-  const clients = startWorker<MqttCalls>(new URL("mqtt-program.js", import.meta.url), "devices");
+  const clients = startWorker<MqttCalls>(new URL("mqtt-program.ts", import.meta.url), "devices");
   await clients.call("untilServing", addresses);
   return clients;
 }

@@ -1,9 +1,9 @@
 /** The loads that show what restarts, growth, compaction and monitoring cost. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Topic } from "../../../src/client/index.js";
-import { until } from "../../../test/support/until.js";
-import { startCluster } from "../cluster.js";
-import { type Figures, type Load, perSecond, quantile } from "../scenario.js";
+import type { Topic } from "../../../src/client/index.ts";
+import { until } from "../../../test/support/until.ts";
+import { startCluster } from "../cluster.ts";
+import { type Figures, type Load, perSecond, quantile } from "../scenario.ts";
 
 const TICK_MS = 20;
 const POLL_MS = 200;

@@ -1,17 +1,17 @@
 /** A lightly loaded cluster: 300 acknowledged messages of 1 KiB a second, to six queues or partitions. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { startCluster } from "../cluster.js";
-import { cpuLabel, cpuMeter } from "../costs.js";
-import { startNats } from "../peers/mqtt-servers.js";
-import { startRabbitmq } from "../peers/rabbitmq.js";
-import { childrenOf, cpuUsOf, memoryBytesOf } from "../process-usage.js";
-import { startWorker } from "../programs.js";
-import { type Load, type Meter, type Scenario, type Setup, type Turn, type Work, warmUp } from "../scenario.js";
-import type { DayCalls, NodeProtocol } from "./day-program.js";
-import { goObstacle, startPacedClients } from "./go-clients.js";
-import { type KafkaLoad, onKafka, onQuire } from "./kafka-brokers.js";
-import { startClients as startMqttClients, startQuire as startMqttQuire } from "./mqtt.js";
-import { type RocketmqLoad, rocketmqScenario } from "./rocketmq.js";
+import { startCluster } from "../cluster.ts";
+import { cpuLabel, cpuMeter } from "../costs.ts";
+import { startNats } from "../peers/mqtt-servers.ts";
+import { startRabbitmq } from "../peers/rabbitmq.ts";
+import { childrenOf, cpuUsOf, memoryBytesOf } from "../process-usage.ts";
+import { startWorker } from "../programs.ts";
+import { type Load, type Meter, type Scenario, type Setup, type Turn, type Work, warmUp } from "../scenario.ts";
+import type { DayCalls, NodeProtocol } from "./day-program.ts";
+import { goObstacle, startPacedClients } from "./go-clients.ts";
+import { type KafkaLoad, onKafka, onQuire } from "./kafka-brokers.ts";
+import { startClients as startMqttClients, startQuire as startMqttQuire } from "./mqtt.ts";
+import { type RocketmqLoad, rocketmqScenario } from "./rocketmq.ts";
 
 const RATE = 300;
 /** Traced brokers are slow, and each message must end before the next begins. */
@@ -88,7 +88,7 @@ function warmUpDay(setup: Setup, meter: Meter, warmUpSeconds: number, run: (ms: 
 }
 
 async function inNode(setup: Setup, protocol: NodeProtocol, addresses: readonly string[], meter: Meter): Promise<Turn> {
-  const clients = startWorker<DayCalls>(new URL("day-program.js", import.meta.url), "clients");
+  const clients = startWorker<DayCalls>(new URL("day-program.ts", import.meta.url), "clients");
   const plan = { addresses, rate: rateOf(setup), lanes: LANES, client: setup.build.client, topic: TOPIC };
   await clients.call("start", protocol, plan);
   return await warmUpDay(setup, meter, WARM_UP_SECONDS, (durationMs) => clients.call("run", durationMs));

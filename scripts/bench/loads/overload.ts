@@ -1,11 +1,11 @@
 /** Offers a cluster three times its peak rate, and measures what it serves, and how soon it is back to normal. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConfirmChannel } from "amqplib";
-import { type Cluster, startCluster } from "../cluster.js";
-import { PEAK_MEMORY } from "../costs.js";
-import { type Load, perSecond, quantile } from "../scenario.js";
-import { BODY, declareBound, openChannels } from "./amqp-channels.js";
-import { type Bystander, startBystander } from "./start-bystander.js";
+import { type Cluster, startCluster } from "../cluster.ts";
+import { PEAK_MEMORY } from "../costs.ts";
+import { type Load, perSecond, quantile } from "../scenario.ts";
+import { BODY, declareBound, openChannels } from "./amqp-channels.ts";
+import { type Bystander, startBystander } from "./start-bystander.ts";
 
 const EXCHANGE = "amq.fanout";
 /** With a fan-out, a message costs the brokers much more than the publishers, which share their cores. */

@@ -1,9 +1,9 @@
 /** Fills many partitions with one record each, lets them rest, and kills and starts all brokers. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Client } from "../builds.js";
-import { type Cluster, startCluster } from "../cluster.js";
-import { readHoldings } from "../holdings.js";
-import { type Figures, forEachNumber, type Load, quantile } from "../scenario.js";
+import type { Client } from "../builds.ts";
+import { type Cluster, startCluster } from "../cluster.ts";
+import { readHoldings } from "../holdings.ts";
+import { type Figures, forEachNumber, type Load, quantile } from "../scenario.ts";
 
 const PARTITIONS_PER_TOPIC = 500;
 const SENDS_AT_ONCE = 250;

@@ -1,10 +1,10 @@
 /** The scenario `python-jobs`: one Python process works off a backlog. */
 import { spawnSync } from "node:child_process";
 import { delimiter, join } from "node:path";
-import { cachedFolder, ROOT } from "../builds.js";
-import { startCluster } from "../cluster.js";
-import { createFolder, lineAsker, runProgram, startProgram } from "../programs.js";
-import type { Load, Setup, Turn } from "../scenario.js";
+import { cachedFolder, ROOT } from "../builds.ts";
+import { startCluster } from "../cluster.ts";
+import { createFolder, lineAsker, runProgram, startProgram } from "../programs.ts";
+import type { Load, Setup, Turn } from "../scenario.ts";
 
 /** The concurrency and the kind of handler, as python_jobs.py reads them. */
 const PARTS: Readonly<Record<string, string>> = {

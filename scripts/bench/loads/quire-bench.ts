@@ -1,12 +1,12 @@
 /** The loads that run `quire bench`, which users can repeat. Each turn starts a cluster of its own and warms it up. */
 
-import { holderFiles } from "../../../src/cli/certs/certificate-folder.js";
-import type { BenchResult, NamedPhase } from "../../../src/tools/bench/result.js";
-import { makeCertificates, securityFlags } from "../../../test/support/with-secured-cluster.js";
-import { startCluster } from "../cluster.js";
-import { CLIENT_CPU, costsOf, PEAK_MEMORY } from "../costs.js";
-import { createFolder, runProgram } from "../programs.js";
-import type { Figures, Load, Scenario, Setup } from "../scenario.js";
+import { holderFiles } from "../../../src/cli/certs/certificate-folder.ts";
+import type { BenchResult, NamedPhase } from "../../../src/tools/bench/result.ts";
+import { makeCertificates, securityFlags } from "../../../test/support/with-secured-cluster.ts";
+import { startCluster } from "../cluster.ts";
+import { CLIENT_CPU, costsOf, PEAK_MEMORY } from "../costs.ts";
+import { createFolder, runProgram } from "../programs.ts";
+import type { Figures, Load, Scenario, Setup } from "../scenario.ts";
 
 /** Flags of `quire bench` by their names. `true` is a flag without a value. */
 type Flags = Readonly<Record<string, string | number | true>>;

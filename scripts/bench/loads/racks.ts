@@ -1,11 +1,11 @@
 /** Reads from the nearest replica. The side's own process has all clients, so that they share a clock. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Topic } from "../../../src/client/index.js";
-import { rackBytesAt } from "../../../test/support/rack-bytes-at.js";
-import { until } from "../../../test/support/until.js";
-import type { Client } from "../builds.js";
-import { startCluster } from "../cluster.js";
-import { type Load, quantile, type Work, warmUp } from "../scenario.js";
+import type { Topic } from "../../../src/client/index.ts";
+import { rackBytesAt } from "../../../test/support/rack-bytes-at.ts";
+import { until } from "../../../test/support/until.ts";
+import type { Client } from "../builds.ts";
+import { startCluster } from "../cluster.ts";
+import { type Load, quantile, type Work, warmUp } from "../scenario.ts";
 
 const [PARTITIONS, RECORD_BYTES, PAUSE_MS, WARM_UP_SECONDS] = [6, 1_024, 5, 20];
 const rackOf = (nodeId: number): string => `rack-${nodeId}`;

@@ -1,16 +1,16 @@
 /** The load of RocketMQ's two Java clients, which runs against Quire and against RocketMQ. */
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { lacks } from "../../../test/deploy/artefacts/tools.js";
-import { ROCKETMQ, startReplica, startRocketmq } from "../../../test/rocketmq-clients/rocketmq-server.js";
-import { sourceOf } from "../../../test/rocketmq-clients/source-of.js";
-import { mavenJars } from "../../../test/support/outside-clients/installation.js";
-import { ROOT } from "../builds.js";
-import { startCluster } from "../cluster.js";
-import { cpuMeter } from "../costs.js";
-import { askerOf, missingJava } from "../java.js";
-import { createFolder, startProgram } from "../programs.js";
-import { type Load, type Meter, type Scenario, type Setup, type Turn, type Work, warmUp } from "../scenario.js";
+import { lacks } from "../../../test/deploy/artefacts/tools.ts";
+import { ROCKETMQ, startReplica, startRocketmq } from "../../../test/rocketmq-clients/rocketmq-server.ts";
+import { sourceOf } from "../../../test/rocketmq-clients/source-of.ts";
+import { mavenJars } from "../../../test/support/outside-clients/installation.ts";
+import { ROOT } from "../builds.ts";
+import { startCluster } from "../cluster.ts";
+import { cpuMeter } from "../costs.ts";
+import { askerOf, missingJava } from "../java.ts";
+import { createFolder, startProgram } from "../programs.ts";
+import { type Load, type Meter, type Scenario, type Setup, type Turn, type Work, warmUp } from "../scenario.ts";
 
 const [TOPIC, GROUP] = ["load", "readers"];
 const PARTITIONS = 6;

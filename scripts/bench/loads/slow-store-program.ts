@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { pipeline } from "node:stream";
-import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
+import { serveParent } from "../../../src/tools/bench/workers/worker-process.ts";
 
 export interface SlowStoreCalls {
   /** Returns the proxy's endpoint. */

@@ -1,10 +1,10 @@
 /** Counts what each step in the life of a small partition costs. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { BrokerDescription } from "../../../src/client/admin/cluster-description.js";
-import type { Client } from "../builds.js";
-import { type Cluster, startCluster } from "../cluster.js";
-import { folderSize, readHoldings } from "../holdings.js";
-import { type Figures, forEachNumber, type Load } from "../scenario.js";
+import type { BrokerDescription } from "../../../src/client/admin/cluster-description.ts";
+import type { Client } from "../builds.ts";
+import { type Cluster, startCluster } from "../cluster.ts";
+import { folderSize, readHoldings } from "../holdings.ts";
+import { type Figures, forEachNumber, type Load } from "../scenario.ts";
 
 const ADMINISTRATORS = 10;
 const SENDS_AT_ONCE = 100;

@@ -1,5 +1,5 @@
-import { startWorker } from "../programs.js";
-import type { BystanderCalls, BystanderPlan } from "./bystander-program.js";
+import { startWorker } from "../programs.ts";
+import type { BystanderCalls, BystanderPlan } from "./bystander-program.ts";
 
 /** The waits of a bystander's messages, in milliseconds. */
 export type Waits = readonly number[];
@@ -11,7 +11,7 @@ export interface Bystander extends Disposable {
 
 /** The bystander has its own process, so that a heavy client does not delay it. */
 export async function startBystander(plan: BystanderPlan): Promise<Bystander> {
-  const worker = startWorker<BystanderCalls>(new URL("bystander-program.js", import.meta.url), "bystander");
+  const worker = startWorker<BystanderCalls>(new URL("bystander-program.ts", import.meta.url), "bystander");
   await worker.call("start", plan);
   return { takeWaits: () => worker.call("takeWaits"), [Symbol.dispose]: () => worker.kill() };
 }

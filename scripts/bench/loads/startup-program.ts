@@ -1,10 +1,10 @@
 /** Times the loading of a build's entry points, so it must not import them itself. */
 import assert from "node:assert/strict";
-import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
-import type { Build, Client } from "../builds.js";
-import { type Figures, quantile } from "../scenario.js";
+import { serveParent } from "../../../src/tools/bench/workers/worker-process.ts";
+import type { Build, Client } from "../builds.ts";
+import { type Figures, quantile } from "../scenario.ts";
 
-type Testing = typeof import("../../../src/testing/index.js");
+type Testing = typeof import("../../../src/testing/index.ts");
 
 export interface StartupCalls {
   connect(build: Build, brokers: readonly string[]): Promise<Figures>;

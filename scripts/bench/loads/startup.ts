@@ -1,10 +1,10 @@
 /** The loads that measure the first moments of a process. Each turn starts a new one. */
-import { startCluster } from "../cluster.js";
-import { startWorker } from "../programs.js";
-import type { Load } from "../scenario.js";
-import type { StartupCalls } from "./startup-program.js";
+import { startCluster } from "../cluster.ts";
+import { startWorker } from "../programs.ts";
+import type { Load } from "../scenario.ts";
+import type { StartupCalls } from "./startup-program.ts";
 
-const PROGRAM = new URL("startup-program.js", import.meta.url);
+const PROGRAM = new URL("startup-program.ts", import.meta.url);
 
 export const startup: Load = async (setup) => async () => {
   const startMs = performance.now();

@@ -2,14 +2,14 @@
  * Clients of Send, Follow and StreamJobs. They encode a request once and decode little, so that the brokers set the
  * pace.
  */
-import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
-import { openBidi, openServerStream } from "../../../src/wire/call.js";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { clientChannelOptions } from "../../../src/wire/channel-options.js";
-import { ProtoReader } from "../../../src/wire/protobuf/proto-reader.js";
-import { bytesField } from "../../../src/wire/protobuf/tags.js";
-import { fetchService, produceService, queueService } from "../../../src/wire/services.js";
-import { quantile } from "../scenario.js";
+import { serveParent } from "../../../src/tools/bench/workers/worker-process.ts";
+import { openBidi, openServerStream } from "../../../src/wire/call.ts";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { clientChannelOptions } from "../../../src/wire/channel-options.ts";
+import { ProtoReader } from "../../../src/wire/protobuf/proto-reader.ts";
+import { bytesField } from "../../../src/wire/protobuf/tags.ts";
+import { fetchService, produceService, queueService } from "../../../src/wire/services.ts";
+import { quantile } from "../scenario.ts";
 
 export interface StreamPlan {
   readonly address: string;

@@ -1,11 +1,11 @@
 /** The loads of clients that have one address, and of filters. */
 import { readFileSync } from "node:fs";
-import { type Cluster, startCluster } from "../cluster.js";
-import { startWorker } from "../programs.js";
-import { type Load, perSecond, type Work, warmUp } from "../scenario.js";
-import type { StreamCalls, StreamPlan } from "./stream-program.js";
+import { type Cluster, startCluster } from "../cluster.ts";
+import { startWorker } from "../programs.ts";
+import { type Load, perSecond, type Work, warmUp } from "../scenario.ts";
+import type { StreamCalls, StreamPlan } from "./stream-program.ts";
 
-const PROGRAM = new URL("stream-program.js", import.meta.url);
+const PROGRAM = new URL("stream-program.ts", import.meta.url);
 const WARM_UP_SECONDS = 15;
 
 /** The broker to which the client connects. */

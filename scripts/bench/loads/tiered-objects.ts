@@ -4,25 +4,25 @@ import { randomUUID } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { crc32 } from "../../../src/base/algorithms/crc32.js";
-import { sumOf } from "../../../src/base/algorithms/sum-of.js";
-import { type FoundManifest, newestManifest } from "../../../src/core/broker/tiers/attach/find-manifests.js";
-import { encodeManifest } from "../../../src/core/broker/tiers/objects/manifest.js";
+import { crc32 } from "../../../src/base/algorithms/crc32.ts";
+import { sumOf } from "../../../src/base/algorithms/sum-of.ts";
+import { type FoundManifest, newestManifest } from "../../../src/core/broker/tiers/attach/find-manifests.ts";
+import { encodeManifest } from "../../../src/core/broker/tiers/objects/manifest.ts";
 import {
   keyOf,
   nameOf,
   type ObjectKind,
   partitionFolder,
-} from "../../../src/core/broker/tiers/objects/object-names.js";
-import { type StoredPart, spanOf } from "../../../src/core/broker/tiers/state/stored-part.js";
-import { tierLimits } from "../../../src/core/broker/tiers/tiers-port.js";
-import { FolderStore } from "../../../src/core/object-store/folder-store.js";
-import { until } from "../../../test/support/until.js";
-import { type Cluster, startCluster } from "../cluster.js";
-import { createFolder, runProgram } from "../programs.js";
-import type { Load, Setup } from "../scenario.js";
-import { residentBytes } from "./mqtt.js";
-import { besideEachOther } from "./tiers.js";
+} from "../../../src/core/broker/tiers/objects/object-names.ts";
+import { type StoredPart, spanOf } from "../../../src/core/broker/tiers/state/stored-part.ts";
+import { tierLimits } from "../../../src/core/broker/tiers/tiers-port.ts";
+import { FolderStore } from "../../../src/core/object-store/folder-store.ts";
+import { until } from "../../../test/support/until.ts";
+import { type Cluster, startCluster } from "../cluster.ts";
+import { createFolder, runProgram } from "../programs.ts";
+import type { Load, Setup } from "../scenario.ts";
+import { residentBytes } from "./mqtt.ts";
+import { besideEachOther } from "./tiers.ts";
 
 type Template = NonNullable<FoundManifest["intact"]>;
 

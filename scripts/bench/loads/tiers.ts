@@ -1,17 +1,17 @@
 /** The loads that show what tiered storage costs producers and readers, and what it saves when a broker is replaced. */
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { sumOf } from "../../../src/base/algorithms/sum-of.js";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import type { PartitionStatistics, Topic } from "../../../src/client/index.js";
-import { missingS3Server, S3Server } from "../../../test/support/s3-server.js";
-import { until } from "../../../test/support/until.js";
-import { withoutCloud } from "../../../test/support/without-cloud.js";
-import { type Cluster, startCluster } from "../cluster.js";
-import { cpuLabel } from "../costs.js";
-import { createFolder, startWorker } from "../programs.js";
-import { type Figures, type Load, perSecond, quantile, type Setup, type Turn } from "../scenario.js";
-import type { SlowStoreCalls } from "./slow-store-program.js";
+import { sumOf } from "../../../src/base/algorithms/sum-of.ts";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import type { PartitionStatistics, Topic } from "../../../src/client/index.ts";
+import { missingS3Server, S3Server } from "../../../test/support/s3-server.ts";
+import { until } from "../../../test/support/until.ts";
+import { withoutCloud } from "../../../test/support/without-cloud.ts";
+import { type Cluster, startCluster } from "../cluster.ts";
+import { cpuLabel } from "../costs.ts";
+import { createFolder, startWorker } from "../programs.ts";
+import { type Figures, type Load, perSecond, quantile, type Setup, type Turn } from "../scenario.ts";
+import type { SlowStoreCalls } from "./slow-store-program.ts";
 
 type Bytes = Topic<Uint8Array>;
 
@@ -29,7 +29,7 @@ async function startStore({ folderStore }: Setup, latencyMs = 0): Promise<string
   const server = await S3Server.start();
   process.once("exit", () => void server.kill());
   const proxy =
-    latencyMs > 0 ? startWorker<SlowStoreCalls>(new URL("slow-store-program.js", import.meta.url), "proxy") : undefined;
+    latencyMs > 0 ? startWorker<SlowStoreCalls>(new URL("slow-store-program.ts", import.meta.url), "proxy") : undefined;
   Object.assign(
     withoutCloud(process.env),
     server.environment,

@@ -1,10 +1,10 @@
 /** The loads of transactions. The side's own process is the client. */
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Topic } from "../../../src/client/index.js";
-import { until } from "../../../test/support/until.js";
-import { type Cluster, startCluster } from "../cluster.js";
-import { type Load, perSecond, quantile, type Work, warmUp } from "../scenario.js";
+import type { Topic } from "../../../src/client/index.ts";
+import { until } from "../../../test/support/until.ts";
+import { type Cluster, startCluster } from "../cluster.ts";
+import { type Load, perSecond, quantile, type Work, warmUp } from "../scenario.ts";
 
 const SMALL = { partitions: [0, 1, 2], value: Buffer.alloc(100), concurrency: 64, warmUpSeconds: 20 };
 /** Most code runs only once for each large batch, so V8 goes on compiling it for about a minute. */

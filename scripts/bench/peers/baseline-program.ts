@@ -7,8 +7,8 @@ import { fdatasync, openSync, writev } from "node:fs";
 import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
 import grpc from "@grpc/grpc-js";
-import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
-import { perSecond, quantile, type Work } from "../scenario.js";
+import { serveParent } from "../../../src/tools/bench/workers/worker-process.ts";
+import { perSecond, quantile, type Work } from "../scenario.ts";
 
 export interface BaselineCalls {
   /** Returns the server's port. */

@@ -1,12 +1,12 @@
 import { join } from "node:path";
-import { fastClientFlags } from "../../../src/base/heap/buffer-flags.js";
-import { Probes } from "../../../src/tools/bench/probes/probes.js";
-import { probeArguments, probeMeter } from "../costs.js";
-import { createFolder, startWorker } from "../programs.js";
-import { type Load, warmUp } from "../scenario.js";
-import type { BaselineCalls } from "./baseline-program.js";
+import { fastClientFlags } from "../../../src/base/heap/buffer-flags.ts";
+import { Probes } from "../../../src/tools/bench/probes/probes.ts";
+import { probeArguments, probeMeter } from "../costs.ts";
+import { createFolder, startWorker } from "../programs.ts";
+import { type Load, warmUp } from "../scenario.ts";
+import type { BaselineCalls } from "./baseline-program.ts";
 
-const PROGRAM = new URL("baseline-program.js", import.meta.url);
+const PROGRAM = new URL("baseline-program.ts", import.meta.url);
 /** The baseline has little code, which V8 compiles soon. */
 const WARM_UP_SECONDS = 5;
 

@@ -1,12 +1,12 @@
 /** Runs the loads of the scenarios `jobs`, `flows` and `python-jobs` on Redis and RabbitMQ. */
 import { existsSync } from "node:fs";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { cachedFolder } from "../builds.js";
-import { sendAndWork } from "../loads/jobs.js";
-import { installInPython, pythonWorker } from "../loads/python-jobs.js";
-import type { Load, Meter, Setup } from "../scenario.js";
-import { startRabbitmq } from "./rabbitmq.js";
-import { startServer } from "./start-server.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { cachedFolder } from "../builds.ts";
+import { sendAndWork } from "../loads/jobs.ts";
+import { installInPython, pythonWorker } from "../loads/python-jobs.ts";
+import type { Load, Meter, Setup } from "../scenario.ts";
+import { startRabbitmq } from "./rabbitmq.ts";
+import { startServer } from "./start-server.ts";
 
 const REDIS = "/usr/bin/redis-server";
 

@@ -3,11 +3,11 @@ import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { cachedFolder } from "../builds.js";
-import { cpuMeter } from "../costs.js";
-import { createFolder, type Program, runProgram, signalProgram, startProgram } from "../programs.js";
-import type { Meter } from "../scenario.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { cachedFolder } from "../builds.ts";
+import { cpuMeter } from "../costs.ts";
+import { createFolder, type Program, runProgram, signalProgram, startProgram } from "../programs.ts";
+import type { Meter } from "../scenario.ts";
 
 const VERSION = "4.4.0";
 const BROKER_HEAP = ["-Xms1g", "-Xmx1g", "-XX:+UseG1GC"];

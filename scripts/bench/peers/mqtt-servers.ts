@@ -3,11 +3,11 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { cachedFolder } from "../builds.js";
-import { cpuMeter } from "../costs.js";
-import { createFolder, type Program, signalProgram, startProgram } from "../programs.js";
-import type { Meter, Setup } from "../scenario.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { cachedFolder } from "../builds.ts";
+import { cpuMeter } from "../costs.ts";
+import { createFolder, type Program, signalProgram, startProgram } from "../programs.ts";
+import type { Meter, Setup } from "../scenario.ts";
 
 const MOSQUITTO = "2.0.20";
 const NATS = "2.15.3";

@@ -1,11 +1,11 @@
 import { once } from "node:events";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { condaPackage } from "../../../test/support/outside-clients/installation.js";
-import { createFolder, signalProgram } from "../programs.js";
-import type { Setup } from "../scenario.js";
-import { startServer } from "./start-server.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { condaPackage } from "../../../test/support/outside-clients/installation.ts";
+import { createFolder, signalProgram } from "../programs.ts";
+import type { Setup } from "../scenario.ts";
+import { startServer } from "./start-server.ts";
 
 const RABBITMQ = condaPackage("rabbitmq-server", "4.2.5");
 

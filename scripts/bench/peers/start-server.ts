@@ -1,6 +1,6 @@
 import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Program, startProgram } from "../programs.js";
+import { type Program, startProgram } from "../programs.ts";
 
 const START_MS_MAX = 180_000;
 

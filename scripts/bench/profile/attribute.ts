@@ -1,8 +1,8 @@
 /** Turns the recordings of a process into amounts by stage and site. */
 import type { HeapProfiler } from "node:inspector";
-import type { CodePosition, Recordings, Sample, ThreadKind } from "./probe/probe-messages.js";
-import type { Frame, SourceFiles } from "./source-files.js";
-import { siteOf, stageOf } from "./stages.js";
+import type { CodePosition, Recordings, Sample, ThreadKind } from "./probe/probe-messages.ts";
+import type { Frame, SourceFiles } from "./source-files.ts";
+import { siteOf, stageOf } from "./stages.ts";
 
 /** Seconds or bytes. Time outside the event loop has no site. */
 export interface Cost {

@@ -1,5 +1,5 @@
-import { table } from "../../../src/cli/output/print.js";
-import type { ProcessReport, Rates, Report, Table } from "./report.js";
+import { table } from "../../../src/cli/output/print.ts";
+import type { ProcessReport, Rates, Report, Table } from "./report.ts";
 
 /** Smaller sites of bytes are left out, as a share of their table. */
 const SITE_SHARE_MIN = 0.01;

@@ -1,8 +1,8 @@
 import { EventEmitter, once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
-import { basename } from "node:path";
+import { basename, parse } from "node:path";
 import { createInterface } from "node:readline";
-import type { Instrument, ProbeMessage, ProbeRequest, Recorded } from "./probe/probe-messages.js";
+import type { Instrument, ProbeMessage, ProbeRequest, Recorded } from "./probe/probe-messages.ts";
 
 interface Probe {
   readonly socket: Socket;
@@ -24,7 +24,7 @@ export class ProbeServer extends EventEmitter implements AsyncDisposable {
   /** Returns the option of Node that loads a probe. */
   async listen(): Promise<string> {
     await once(this.#server.listen(0, "127.0.0.1"), "listening");
-    return `--import=${new URL("./probe/probe-program.js", import.meta.url)}?port=${(this.#server.address() as AddressInfo).port}`;
+    return `--import=${new URL("./probe/probe-program.ts", import.meta.url)}?port=${(this.#server.address() as AddressInfo).port}`;
   }
 
   /**
@@ -91,5 +91,5 @@ export class ProbeServer extends EventEmitter implements AsyncDisposable {
  */
 function nameOf([program = "", ...args]: readonly string[]): string {
   if (args[0] === "server") return `broker ${args[args.indexOf("--node-id") + 1]}`;
-  return /^(side-program|quire)\.js$/.test(basename(program)) ? "benchmark" : (args[0] ?? basename(program, ".js"));
+  return /^(side-program\.ts|quire\.js)$/.test(basename(program)) ? "benchmark" : (args[0] ?? parse(program).name);
 }

@@ -1,10 +1,10 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Side, type SidePlan } from "../side.js";
-import type { Instrument, Recorded } from "./probe/probe-messages.js";
-import { ProbeServer } from "./probe-server.js";
-import { createReport, type Recording, type Report } from "./report.js";
-import { SourceFiles } from "./source-files.js";
+import { Side, type SidePlan } from "../side.ts";
+import type { Instrument, Recorded } from "./probe/probe-messages.ts";
+import { ProbeServer } from "./probe-server.ts";
+import { createReport, type Recording, type Report } from "./report.ts";
+import { SourceFiles } from "./source-files.ts";
 
 const SECONDS = 8;
 /** Counts of bytes vary less than times, so their instruments run for this share of the time. */

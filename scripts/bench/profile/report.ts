@@ -1,8 +1,8 @@
 /** Relates the costs of each process to the traffic of the whole cluster. */
-import { type Cost, costsOf, heapSamples, sum, THREAD_LINES, timeCosts } from "./attribute.js";
-import type { Instrument, Recorded, Recordings, Traffic } from "./probe/probe-messages.js";
-import type { SourceFiles } from "./source-files.js";
-import { STAGES } from "./stages.js";
+import { type Cost, costsOf, heapSamples, sum, THREAD_LINES, timeCosts } from "./attribute.ts";
+import type { Instrument, Recorded, Recordings, Traffic } from "./probe/probe-messages.ts";
+import type { SourceFiles } from "./source-files.ts";
+import { STAGES } from "./stages.ts";
 
 /**
  * The recordings of each instrument, by the names of the processes. `lacksTraffic`: a broker has ended meanwhile, and

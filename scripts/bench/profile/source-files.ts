@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { parseSync } from "oxc-parser";
-import type { CodePosition } from "./probe/probe-messages.js";
+import type { CodePosition } from "./probe/probe-messages.ts";
 
 export interface Frame {
   /**
@@ -14,7 +14,7 @@ export interface Frame {
 /** A module in a chunk, and the number of the line at which it begins. */
 type Section = readonly [lineNumber: number, module: string];
 
-const SECTION_COMMENT = " dist/src/";
+const SECTION_COMMENT = " src/";
 
 /**
  * Maps positions in compiled code to source files. In a chunk of the package, esbuild writes the path of each module in
@@ -30,8 +30,8 @@ export class SourceFiles {
     if (packaged !== undefined) return { file: `npm:${packaged.replace("/build/src/", "/")}`, name };
     const module = path.includes("/dist/package/")
       ? this.#sectionsOf(url).findLast(([first]) => first <= lineNumber)?.[1]
-      : /.*\/dist\/(?:src\/|(?=scripts\/))(.+)/.exec(path)?.[1];
-    return { file: module?.replace(/\.js$/, ".ts") ?? path, name };
+      : /.*\/(?:src\/|(?=scripts\/))(.+)/.exec(path)?.[1];
+    return { file: module ?? path, name };
   }
 
   /** @param url a path, if the chunk is CommonJS and the position comes from a stack trace */

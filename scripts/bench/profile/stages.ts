@@ -1,5 +1,5 @@
 /** Decides to which stage and to which site a stack belongs. */
-import type { Frame } from "./source-files.js";
+import type { Frame } from "./source-files.ts";
 
 /** In the order of the output. */
 export const STAGES = [

@@ -1,11 +1,11 @@
 /** Converts between `ListConnectionsRequest` and a query. */
-import { CONNECTION_ORDERS } from "../../base/connections/connection-description.js";
-import type { ConnectionPlace, ConnectionQuery } from "../../base/connections/connection-query.js";
-import { connectionLimits, limits } from "../../base/limits.js";
-import type { ListConnectionsRequest } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { decodePageToken, encodePageToken } from "../page-token.js";
-import { integerOr, nodeIdField, refuseField } from "../validate.js";
+import { CONNECTION_ORDERS } from "../../base/connections/connection-description.ts";
+import type { ConnectionPlace, ConnectionQuery } from "../../base/connections/connection-query.ts";
+import { connectionLimits, limits } from "../../base/limits.ts";
+import type { ListConnectionsRequest } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { decodePageToken, encodePageToken } from "../page-token.ts";
+import { integerOr, nodeIdField, refuseField } from "../validate.ts";
 
 const PAGE_SIZE = 100;
 

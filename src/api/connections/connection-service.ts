@@ -1,18 +1,18 @@
-import { type CallContext, maySee } from "../../base/call-context.js";
-import type { ConnectionDescription, ConnectionSubscription } from "../../base/connections/connection-description.js";
-import { placeOf } from "../../base/connections/connection-query.js";
-import { limits } from "../../base/limits.js";
-import * as routing from "../../server/routing/connections.js";
+import { type CallContext, maySee } from "../../base/call-context.ts";
+import type { ConnectionDescription, ConnectionSubscription } from "../../base/connections/connection-description.ts";
+import { placeOf } from "../../base/connections/connection-query.ts";
+import { limits } from "../../base/limits.ts";
+import * as routing from "../../server/routing/connections.ts";
 import type {
   CloseConnectionRequest,
   CloseConnectionResponse,
   ListConnectionsRequest,
   ListConnectionsResponse,
-} from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { Edge } from "../edge.js";
-import { fitting } from "../response-size.js";
-import { parseConnectionQuery, tokenAfter } from "./connection-queries.js";
+} from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { Edge } from "../edge.ts";
+import { fitting } from "../response-size.ts";
+import { parseConnectionQuery, tokenAfter } from "./connection-queries.ts";
 
 export async function listConnections(
   edge: Edge,

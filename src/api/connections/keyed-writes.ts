@@ -1,10 +1,10 @@
 /** Notes the writers that send keys to partitions of their own choice, because a growth cannot keep their order. */
-import type { CallContext } from "../../base/call-context.js";
-import { keyedWrites } from "../../base/connections/subscription-log.js";
-import { Compression } from "../../base/records/record-batch.js";
-import type { PlainRecord } from "../../server/routing/plain-record.js";
-import { RECORD, RecordField } from "../../wire/codecs/records-codec.js";
-import type { ProduceBatch } from "../../wire/messages/messages.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { keyedWrites } from "../../base/connections/subscription-log.ts";
+import { Compression } from "../../base/records/record-batch.ts";
+import type { PlainRecord } from "../../server/routing/plain-record.ts";
+import { RECORD, RecordField } from "../../wire/codecs/records-codec.ts";
+import type { ProduceBatch } from "../../wire/messages/messages.ts";
 
 type Noting = Pick<CallContext, "subscriptions">;
 

@@ -1,6 +1,6 @@
-import type { SubscriptionLog } from "../../base/connections/subscription-log.js";
-import type { ReaderLog } from "../../base/traffic/traffic-log.js";
-import type { Init, RecordBatch, SubscribeAdd, SubscribeResponse } from "../../wire/messages/messages.js";
+import type { SubscriptionLog } from "../../base/connections/subscription-log.ts";
+import type { ReaderLog } from "../../base/traffic/traffic-log.ts";
+import type { Init, RecordBatch, SubscribeAdd, SubscribeResponse } from "../../wire/messages/messages.ts";
 
 type Batch = Init<Pick<RecordBatch, "baseOffset" | "recordCount">>;
 

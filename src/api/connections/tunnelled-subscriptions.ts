@@ -4,23 +4,23 @@
  * of the subscription or of the stream removes it again.
  */
 
-import type { ConnectionSubscription } from "../../base/connections/connection-description.js";
-import { groupSubscription, queueSubscription, topicSubscription } from "../../base/connections/subscription-log.js";
-import { limits } from "../../base/limits.js";
-import { isTopicName } from "../../base/names.js";
-import type { LocalQueues } from "../../core/broker/queues/local-queues.js";
-import type { ActiveCall } from "../../server/listener/grpc/active-call.js";
-import type { JoinRequest } from "../../wire/generated/messages.js";
+import type { ConnectionSubscription } from "../../base/connections/connection-description.ts";
+import { groupSubscription, queueSubscription, topicSubscription } from "../../base/connections/subscription-log.ts";
+import { limits } from "../../base/limits.ts";
+import { isTopicName } from "../../base/names.ts";
+import type { LocalQueues } from "../../core/broker/queues/local-queues.ts";
+import type { ActiveCall } from "../../server/listener/grpc/active-call.ts";
+import type { JoinRequest } from "../../wire/generated/messages.ts";
 import type {
   ProduceRequest,
   ProduceResponse,
   SubscribeRequest,
   SubscribeResponse,
-} from "../../wire/messages/messages.js";
-import type { WorkRequest } from "../../wire/messages/work-messages.js";
-import { fetchService, groupService, produceService, queueService } from "../../wire/services.js";
-import { noteBatch } from "./keyed-writes.js";
-import { SubscribeCount } from "./subscribe-counts.js";
+} from "../../wire/messages/messages.ts";
+import type { WorkRequest } from "../../wire/messages/work-messages.ts";
+import { fetchService, groupService, produceService, queueService } from "../../wire/services.ts";
+import { noteBatch } from "./keyed-writes.ts";
+import { SubscribeCount } from "./subscribe-counts.ts";
 
 /** Sees the messages of a stream in both directions. */
 export interface MessageObserver {

@@ -1,11 +1,11 @@
-import { QuireError } from "../../base/errors.js";
-import { KIB, MIB } from "../../base/limits.js";
-import type { Clock } from "../../base/ports.js";
-import type { ServerStream } from "../../server/listener/grpc/server-stream.js";
-import type { ConsumePosition } from "../../server/routing/streams/consume/consumed-partition.js";
-import type { Notice } from "../../server/routing/streams/consume/group-consumer.js";
-import type { ConsumeResponse } from "../../wire/messages/consume-response.js";
-import type { Init } from "../../wire/messages/messages.js";
+import { QuireError } from "../../base/errors.ts";
+import { KIB, MIB } from "../../base/limits.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { ServerStream } from "../../server/listener/grpc/server-stream.ts";
+import type { ConsumePosition } from "../../server/routing/streams/consume/consumed-partition.ts";
+import type { Notice } from "../../server/routing/streams/consume/group-consumer.ts";
+import type { ConsumeResponse } from "../../wire/messages/consume-response.ts";
+import type { Init } from "../../wire/messages/messages.ts";
 
 /** The approximate size of a position without its topic, and of an empty message. */
 const POSITION_BYTES = 32;

@@ -1,14 +1,14 @@
 /** Checks and converts the requests on a Consume stream. */
-import type { RecordMatcher } from "../../base/filters/compile-filter.js";
-import { subscribesTo } from "../../core/broker/groups/assignment-input.js";
-import type { GroupSubscription } from "../../core/cluster/group-info.js";
-import { consumeLimits } from "../../server/routing/streams/consume/consume-limits.js";
-import type { ConsumePosition } from "../../server/routing/streams/consume/consumed-partition.js";
-import type { ConsumerPlan } from "../../server/routing/streams/consume/group-consumer.js";
-import type { WindowLimits } from "../../server/routing/streams/consume/record-window.js";
-import type { ConsumeOpenMessage, ConsumePositionMessage } from "../../wire/generated/messages.js";
-import type { Edge } from "../edge.js";
-import { parseBegin, parseMember } from "../join-requests.js";
+import type { RecordMatcher } from "../../base/filters/compile-filter.ts";
+import { subscribesTo } from "../../core/broker/groups/assignment-input.ts";
+import type { GroupSubscription } from "../../core/cluster/group-info.ts";
+import { consumeLimits } from "../../server/routing/streams/consume/consume-limits.ts";
+import type { ConsumePosition } from "../../server/routing/streams/consume/consumed-partition.ts";
+import type { ConsumerPlan } from "../../server/routing/streams/consume/group-consumer.ts";
+import type { WindowLimits } from "../../server/routing/streams/consume/record-window.ts";
+import type { ConsumeOpenMessage, ConsumePositionMessage } from "../../wire/generated/messages.ts";
+import type { Edge } from "../edge.ts";
+import { parseBegin, parseMember } from "../join-requests.ts";
 import {
   count,
   filterField,
@@ -20,7 +20,7 @@ import {
   refuseField,
   required,
   topicName,
-} from "../validate.js";
+} from "../validate.ts";
 
 export interface ConsumePlan extends ConsumerPlan {
   /** Whether the broker has chosen the member's id, so that the client cannot return. */

@@ -1,19 +1,19 @@
-import { topicSubscription } from "../../base/connections/subscription-log.js";
-import { QuireError, toRefusal } from "../../base/errors.js";
-import { KIB } from "../../base/limits.js";
-import { servedBytesMaxOf } from "../../base/topics/size-limits.js";
-import type { ServerStream } from "../../server/listener/grpc/server-stream.js";
-import type { ConsumedPartition } from "../../server/routing/streams/consume/consumed-partition.js";
-import { PartitionReader, type PartitionTurn } from "../../server/routing/streams/consume/partition-reader.js";
-import { RecordWindow } from "../../server/routing/streams/consume/record-window.js";
-import type { FollowedBatches } from "../../server/routing/streams/follow/feed-reader.js";
-import { ReaderTurns } from "../../server/routing/streams/follow/reader-turns.js";
-import { selectBatches } from "../../server/routing/streams/follow/select-batches.js";
-import type { CallOutflow } from "../../server/security/session-call.js";
-import type { FollowShared } from "../follow/follow-stream.js";
-import { sliceRecords } from "../follow/slice-records.js";
-import type { ConsumeOutput } from "./consume-output.js";
-import type { ConsumePlan } from "./parse-consume.js";
+import { topicSubscription } from "../../base/connections/subscription-log.ts";
+import { QuireError, toRefusal } from "../../base/errors.ts";
+import { KIB } from "../../base/limits.ts";
+import { servedBytesMaxOf } from "../../base/topics/size-limits.ts";
+import type { ServerStream } from "../../server/listener/grpc/server-stream.ts";
+import type { ConsumedPartition } from "../../server/routing/streams/consume/consumed-partition.ts";
+import { PartitionReader, type PartitionTurn } from "../../server/routing/streams/consume/partition-reader.ts";
+import { RecordWindow } from "../../server/routing/streams/consume/record-window.ts";
+import type { FollowedBatches } from "../../server/routing/streams/follow/feed-reader.ts";
+import { ReaderTurns } from "../../server/routing/streams/follow/reader-turns.ts";
+import { selectBatches } from "../../server/routing/streams/follow/select-batches.ts";
+import type { CallOutflow } from "../../server/security/session-call.ts";
+import type { FollowShared } from "../follow/follow-stream.ts";
+import { sliceRecords } from "../follow/slice-records.ts";
+import type { ConsumeOutput } from "./consume-output.ts";
+import type { ConsumePlan } from "./parse-consume.ts";
 
 /** The smallest read. Batches are taken whole, so it only matters if they are tiny. */
 const READ_BYTES_MIN = 4 * KIB;

@@ -1,11 +1,11 @@
-import { QuireError, toRefusal } from "../../base/errors.js";
-import { KIB, MIB } from "../../base/limits.js";
-import type { Clock } from "../../base/ports.js";
-import { ConversionCache } from "../../base/records/conversion-cache.js";
-import { Compression } from "../../base/records/record-batch.js";
-import type { FetchedBatch } from "../../server/routing/fetched-batch.js";
-import { type EncodedRecords, FollowedRecordsEncoder } from "../../wire/codecs/follow-codec.js";
-import { uncompressBatch } from "../../wire/compression/uncompress-batch.js";
+import { QuireError, toRefusal } from "../../base/errors.ts";
+import { KIB, MIB } from "../../base/limits.ts";
+import type { Clock } from "../../base/ports.ts";
+import { ConversionCache } from "../../base/records/conversion-cache.ts";
+import { Compression } from "../../base/records/record-batch.ts";
+import type { FetchedBatch } from "../../server/routing/fetched-batch.ts";
+import { type EncodedRecords, FollowedRecordsEncoder } from "../../wire/codecs/follow-codec.ts";
+import { uncompressBatch } from "../../wire/compression/uncompress-batch.ts";
 
 const CACHE_BYTES = 16 * MIB;
 /** The largest uncompressed body takes longer than an election timeout, so other work runs after each slice. */

@@ -1,17 +1,17 @@
-import { limits } from "../../base/limits.js";
-import { onAbort } from "../../base/on-abort.js";
-import type { Timer } from "../../base/ports.js";
-import type { Position } from "../../core/broker/data-plane-port.js";
-import type { ServerStream, StreamHandler } from "../../server/listener/grpc/server-stream.js";
-import type { FetchedBatch } from "../../server/routing/fetched-batch.js";
-import type { FollowedBatches } from "../../server/routing/streams/follow/feed-reader.js";
-import type { TopicSelection } from "../../server/routing/streams/follow/topic-reader.js";
-import { followTopic } from "../../server/routing/streams/follow.js";
-import type { FollowRequest } from "../../wire/generated/messages.js";
-import type { FollowResponse } from "../../wire/messages/follow-response.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { Edge } from "../edge.js";
-import type { SubscribeMemory } from "../subscribe-stream.js";
+import { limits } from "../../base/limits.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import type { Timer } from "../../base/ports.ts";
+import type { Position } from "../../core/broker/data-plane-port.ts";
+import type { ServerStream, StreamHandler } from "../../server/listener/grpc/server-stream.ts";
+import type { FetchedBatch } from "../../server/routing/fetched-batch.ts";
+import type { FollowedBatches } from "../../server/routing/streams/follow/feed-reader.ts";
+import type { TopicSelection } from "../../server/routing/streams/follow/topic-reader.ts";
+import { followTopic } from "../../server/routing/streams/follow.ts";
+import type { FollowRequest } from "../../wire/generated/messages.ts";
+import type { FollowResponse } from "../../wire/messages/follow-response.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { Edge } from "../edge.ts";
+import type { SubscribeMemory } from "../subscribe-stream.ts";
 import {
   count,
   filterField,
@@ -21,9 +21,9 @@ import {
   rackField,
   refuseField,
   topicName,
-} from "../validate.js";
-import type { DecodedBatches } from "./decoded-batches.js";
-import { sliceRecords } from "./slice-records.js";
+} from "../validate.ts";
+import type { DecodedBatches } from "./decoded-batches.ts";
+import { sliceRecords } from "./slice-records.ts";
 
 /**
  * The maximum time that the first message waits for the starts of all partitions. The others are then read without

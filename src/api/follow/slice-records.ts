@@ -1,10 +1,10 @@
 /** Chooses the records of a decoded batch that fit into a message of Follow or Consume. */
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { mayHaveLargeRecords } from "../../base/topics/size-limits.js";
-import type { TopicInfo } from "../../core/cluster/view.js";
-import type { FetchedBatch } from "../../server/routing/fetched-batch.js";
-import type { EncodedRecords } from "../../wire/codecs/follow-codec.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { mayHaveLargeRecords } from "../../base/topics/size-limits.ts";
+import type { TopicInfo } from "../../core/cluster/view.ts";
+import type { FetchedBatch } from "../../server/routing/fetched-batch.ts";
+import type { EncodedRecords } from "../../wire/codecs/follow-codec.ts";
 
 export interface SliceRequest {
   readonly topic: TopicInfo | undefined;

@@ -1,14 +1,14 @@
-import { whole } from "../../server/listener/grpc/method-rules.js";
-import { onCluster, onTopic, toListMoves } from "../../server/routing/needs.js";
-import { adminService, clusterService, operationsService } from "../../wire/services.js";
-import * as admin from "../admin-service.js";
-import { getClusterDescription, getMetadata, watchMetadata } from "../cluster-service.js";
-import { ADMIN_MS, LOOKUP_MS, type MethodRow, onlyFor, serverStream, unary } from "../method-row.js";
-import { getCompatibility, setCompatibility } from "../operations/compatibility.js";
-import * as operations from "../operations/operations-service.js";
-import { planMoves } from "../operations/plan-moves.js";
-import * as store from "../operations/store-calls.js";
-import { altersCluster, describesCluster, filtered } from "../security/needs.js";
+import { whole } from "../../server/listener/grpc/method-rules.ts";
+import { onCluster, onTopic, toListMoves } from "../../server/routing/needs.ts";
+import { adminService, clusterService, operationsService } from "../../wire/services.ts";
+import * as admin from "../admin-service.ts";
+import { getClusterDescription, getMetadata, watchMetadata } from "../cluster-service.ts";
+import { ADMIN_MS, LOOKUP_MS, type MethodRow, onlyFor, serverStream, unary } from "../method-row.ts";
+import { getCompatibility, setCompatibility } from "../operations/compatibility.ts";
+import * as operations from "../operations/operations-service.ts";
+import { planMoves } from "../operations/plan-moves.ts";
+import * as store from "../operations/store-calls.ts";
+import { altersCluster, describesCluster, filtered } from "../security/needs.ts";
 
 /** A line of the audit log stays short. */
 const AUDITED_MOVES_MAX = 10;

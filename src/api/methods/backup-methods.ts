@@ -1,14 +1,14 @@
-import { whole } from "../../server/listener/grpc/method-rules.js";
-import { onGroup, onJobs, onTopic, queueOf, toListJobs, toWriteCopy } from "../../server/routing/needs.js";
-import { backupService, copyService } from "../../wire/services.js";
-import { ofQueue } from "../await-named-ids.js";
-import * as backup from "../backup-service.js";
-import { readCopy, writeCopy } from "../copy-service.js";
-import { FETCH_DEADLINE_MS } from "../fetch-service.js";
-import { ADMIN_MS, APPEND_MS, type MethodRow, unary } from "../method-row.js";
-import { listShareConfigs, restoreShareConfigs } from "../queues/share-configs.js";
-import { altersCluster, filtered } from "../security/needs.js";
-import { ofCopies, READ, writeOf } from "../security/usage.js";
+import { whole } from "../../server/listener/grpc/method-rules.ts";
+import { onGroup, onJobs, onTopic, queueOf, toListJobs, toWriteCopy } from "../../server/routing/needs.ts";
+import { backupService, copyService } from "../../wire/services.ts";
+import { ofQueue } from "../await-named-ids.ts";
+import * as backup from "../backup-service.ts";
+import { readCopy, writeCopy } from "../copy-service.ts";
+import { FETCH_DEADLINE_MS } from "../fetch-service.ts";
+import { ADMIN_MS, APPEND_MS, type MethodRow, unary } from "../method-row.ts";
+import { listShareConfigs, restoreShareConfigs } from "../queues/share-configs.ts";
+import { altersCluster, filtered } from "../security/needs.ts";
+import { ofCopies, READ, writeOf } from "../security/usage.ts";
 
 export const copyMethods: readonly MethodRow[] = [
   unary(copyService.ReadCopy, {

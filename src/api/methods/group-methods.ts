@@ -1,20 +1,20 @@
-import { whole } from "../../server/listener/grpc/method-rules.js";
-import { asProducer, onGroup, onQueue, onTopic } from "../../server/routing/needs.js";
-import { groupService, transactionService } from "../../wire/services.js";
-import { queuesOf } from "../await-named-ids.js";
-import { ConsumeStream } from "../consume/consume-stream.js";
-import { describeGroup } from "../describe-group.js";
-import { deleteGroup, listGroups, resetOffsets } from "../group-admin.js";
-import { commitOffsets, fetchOffsets } from "../group-offsets.js";
-import { JoinStream } from "../join-stream.js";
-import { endWithMetadata } from "../lost-metadata.js";
-import { ADMIN_MS, APPEND_MS, bidiStream, LOOKUP_MS, type MethodRow, unary } from "../method-row.js";
-import { anyUser, describesCluster, filtered, toEnter, toProgress } from "../security/needs.js";
-import { ofRecords, writeOf } from "../security/usage.js";
-import { edgeOfStream } from "../server-edge.js";
-import { EndStream } from "../transactions/end-stream.js";
-import { transact } from "../transactions/transact.js";
-import * as transactions from "../transactions/transaction-service.js";
+import { whole } from "../../server/listener/grpc/method-rules.ts";
+import { asProducer, onGroup, onQueue, onTopic } from "../../server/routing/needs.ts";
+import { groupService, transactionService } from "../../wire/services.ts";
+import { queuesOf } from "../await-named-ids.ts";
+import { ConsumeStream } from "../consume/consume-stream.ts";
+import { describeGroup } from "../describe-group.ts";
+import { deleteGroup, listGroups, resetOffsets } from "../group-admin.ts";
+import { commitOffsets, fetchOffsets } from "../group-offsets.ts";
+import { JoinStream } from "../join-stream.ts";
+import { endWithMetadata } from "../lost-metadata.ts";
+import { ADMIN_MS, APPEND_MS, bidiStream, LOOKUP_MS, type MethodRow, unary } from "../method-row.ts";
+import { anyUser, describesCluster, filtered, toEnter, toProgress } from "../security/needs.ts";
+import { ofRecords, writeOf } from "../security/usage.ts";
+import { edgeOfStream } from "../server-edge.ts";
+import { EndStream } from "../transactions/end-stream.ts";
+import { transact } from "../transactions/transact.ts";
+import * as transactions from "../transactions/transaction-service.ts";
 
 export const groupMethods: readonly MethodRow[] = [
   bidiStream(groupService.Consume, {

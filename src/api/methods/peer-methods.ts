@@ -1,15 +1,15 @@
-import type { CallContext } from "../../base/call-context.js";
-import { awaitVersions } from "../../server/routing/await-brokers.js";
-import type { Lookup } from "../../server/routing/needs.js";
-import type { PeerRpc } from "../../server/routing/peers/peer-call.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { awaitVersions } from "../../server/routing/await-brokers.ts";
+import type { Lookup } from "../../server/routing/needs.ts";
+import type { PeerRpc } from "../../server/routing/peers/peer-call.ts";
 import {
   accessPeerService,
   operationsPeerService,
   queuePeerService,
   transactionPeerService,
-} from "../../wire/services.js";
-import { ADMIN_MS, LOOKUP_MS, type MethodRow, onlyFor, unary } from "../method-row.js";
-import { anyUser, toChangeAccess } from "../security/needs.js";
+} from "../../wire/services.ts";
+import { ADMIN_MS, LOOKUP_MS, type MethodRow, onlyFor, unary } from "../method-row.ts";
+import { anyUser, toChangeAccess } from "../security/needs.ts";
 
 interface Json {
   readonly json: string;

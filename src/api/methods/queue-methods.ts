@@ -1,4 +1,4 @@
-import { whole } from "../../server/listener/grpc/method-rules.js";
+import { whole } from "../../server/listener/grpc/method-rules.ts";
 import {
   onJobs,
   onQueue,
@@ -7,26 +7,26 @@ import {
   toConfigureQueue,
   toFinishJobs,
   toListJobs,
-} from "../../server/routing/needs.js";
-import { queueService } from "../../wire/services.js";
-import { ofQueue } from "../await-named-ids.js";
-import { endWithMetadata } from "../lost-metadata.js";
-import { ADMIN_MS, APPEND_MS, bidiStream, LOOKUP_MS, type MethodRow, serverStream, unary } from "../method-row.js";
-import { getChildren, getFlow } from "../queues/flow-calls.js";
-import { cancelJob, listJobs, resolveDeadLetters } from "../queues/job-admin.js";
-import { awaitJobs, getJob } from "../queues/job-lookup.js";
-import { JobStream } from "../queues/job-stream.js";
-import { parseJobToken, queueOfToken } from "../queues/job-token.js";
-import * as queues from "../queues/queue-admin.js";
-import { rescheduleJob } from "../queues/reschedule-job.js";
-import { deleteSchedule, listSchedules, setSchedule } from "../queues/schedule-admin.js";
-import { settingsIn } from "../queues/settings-in.js";
-import { settle, TAKE_DEADLINE_MS, take } from "../queues/take-and-settle.js";
-import { watchJobs } from "../queues/watch-jobs.js";
-import { WorkStream } from "../queues/work-stream.js";
-import { bySession, filtered, toWork } from "../security/needs.js";
-import { ofRecords, READ } from "../security/usage.js";
-import { edgeOfStream } from "../server-edge.js";
+} from "../../server/routing/needs.ts";
+import { queueService } from "../../wire/services.ts";
+import { ofQueue } from "../await-named-ids.ts";
+import { endWithMetadata } from "../lost-metadata.ts";
+import { ADMIN_MS, APPEND_MS, bidiStream, LOOKUP_MS, type MethodRow, serverStream, unary } from "../method-row.ts";
+import { getChildren, getFlow } from "../queues/flow-calls.ts";
+import { cancelJob, listJobs, resolveDeadLetters } from "../queues/job-admin.ts";
+import { awaitJobs, getJob } from "../queues/job-lookup.ts";
+import { JobStream } from "../queues/job-stream.ts";
+import { parseJobToken, queueOfToken } from "../queues/job-token.ts";
+import * as queues from "../queues/queue-admin.ts";
+import { rescheduleJob } from "../queues/reschedule-job.ts";
+import { deleteSchedule, listSchedules, setSchedule } from "../queues/schedule-admin.ts";
+import { settingsIn } from "../queues/settings-in.ts";
+import { settle, TAKE_DEADLINE_MS, take } from "../queues/take-and-settle.ts";
+import { watchJobs } from "../queues/watch-jobs.ts";
+import { WorkStream } from "../queues/work-stream.ts";
+import { bySession, filtered, toWork } from "../security/needs.ts";
+import { ofRecords, READ } from "../security/usage.ts";
+import { edgeOfStream } from "../server-edge.ts";
 
 export const queueMethods: readonly MethodRow[] = [
   unary(queueService.Take, {

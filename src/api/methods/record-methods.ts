@@ -1,18 +1,18 @@
-import { asProducer, onProducer, onTopic } from "../../server/routing/needs.js";
-import type { Init, SubscribeResponse } from "../../wire/messages/messages.js";
-import { fetchService, produceService } from "../../wire/services.js";
-import { append } from "../append.js";
-import { FETCH_DEADLINE_MS, fetch, listOffsets } from "../fetch-service.js";
-import { FollowStream } from "../follow/follow-stream.js";
-import { initProducer } from "../init-producer.js";
-import { endWithMetadata } from "../lost-metadata.js";
-import { APPEND_MS, bidiStream, LOOKUP_MS, type MethodRow, serverStream, unary } from "../method-row.js";
-import { ProduceStream } from "../produce-stream.js";
-import { bySession, toProduce, toSubscribe } from "../security/needs.js";
-import { ofBatches, ofRecords, READ, REQUEST, writeOf } from "../security/usage.js";
-import { SendStream } from "../send-stream.js";
-import { edgeOfStream } from "../server-edge.js";
-import { SubscribeStream } from "../subscribe-stream.js";
+import { asProducer, onProducer, onTopic } from "../../server/routing/needs.ts";
+import type { Init, SubscribeResponse } from "../../wire/messages/messages.ts";
+import { fetchService, produceService } from "../../wire/services.ts";
+import { append } from "../append.ts";
+import { FETCH_DEADLINE_MS, fetch, listOffsets } from "../fetch-service.ts";
+import { FollowStream } from "../follow/follow-stream.ts";
+import { initProducer } from "../init-producer.ts";
+import { endWithMetadata } from "../lost-metadata.ts";
+import { APPEND_MS, bidiStream, LOOKUP_MS, type MethodRow, serverStream, unary } from "../method-row.ts";
+import { ProduceStream } from "../produce-stream.ts";
+import { bySession, toProduce, toSubscribe } from "../security/needs.ts";
+import { ofBatches, ofRecords, READ, REQUEST, writeOf } from "../security/usage.ts";
+import { SendStream } from "../send-stream.ts";
+import { edgeOfStream } from "../server-edge.ts";
+import { SubscribeStream } from "../subscribe-stream.ts";
 
 export const produceMethods: readonly MethodRow[] = [
   bidiStream(produceService.Produce, {

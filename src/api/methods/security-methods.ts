@@ -1,9 +1,9 @@
-import { whole } from "../../server/listener/grpc/method-rules.js";
-import { isTokenId } from "../../server/security/logins/api-token.js";
-import { securityService } from "../../wire/services.js";
-import { ADMIN_MS, LOOKUP_MS, type MethodRow, onlyFor, unary } from "../method-row.js";
-import { listQuotas, listRules, listUsers } from "../security/access-lists.js";
-import { getCaller } from "../security/get-caller.js";
+import { whole } from "../../server/listener/grpc/method-rules.ts";
+import { isTokenId } from "../../server/security/logins/api-token.ts";
+import { securityService } from "../../wire/services.ts";
+import { ADMIN_MS, LOOKUP_MS, type MethodRow, onlyFor, unary } from "../method-row.ts";
+import { listQuotas, listRules, listUsers } from "../security/access-lists.ts";
+import { getCaller } from "../security/get-caller.ts";
 import {
   altersCluster,
   anyUser,
@@ -12,9 +12,9 @@ import {
   toCreateToken,
   toDeleteToken,
   toSetUser,
-} from "../security/needs.js";
-import { changeRules, setQuota } from "../security/rule-admin.js";
-import { createToken, deleteToken, deleteUser, setUser } from "../security/user-admin.js";
+} from "../security/needs.ts";
+import { changeRules, setQuota } from "../security/rule-admin.ts";
+import { createToken, deleteToken, deleteUser, setUser } from "../security/user-admin.ts";
 
 /** Brokers forward these changes as commands without secrets. */
 export const securityMethods: readonly MethodRow[] = onlyFor("clients", [

@@ -1,14 +1,14 @@
-import type { Permission, Permissions } from "../../base/access/access.js";
-import type { Caller } from "../../base/call-context.js";
-import type { ConnectionDescription } from "../../base/connections/connection-description.js";
-import { shortened } from "../../base/shown.js";
-import { clusterLoad } from "../../server/routing/load.js";
-import { type Lookup, onCluster, onGroup, onTopic } from "../../server/routing/needs.js";
-import type { GetHistoryRequest } from "../../wire/generated/messages.js";
-import { connectionService, statisticsService } from "../../wire/services.js";
-import { closeConnection, listConnections } from "../connections/connection-service.js";
-import { LOOKUP_MS, type MethodRow, unary } from "../method-row.js";
-import { altersCluster, describesCluster, filtered, toSeeQueueHistory } from "../security/needs.js";
+import type { Permission, Permissions } from "../../base/access/access.ts";
+import type { Caller } from "../../base/call-context.ts";
+import type { ConnectionDescription } from "../../base/connections/connection-description.ts";
+import { shortened } from "../../base/shown.ts";
+import { clusterLoad } from "../../server/routing/load.ts";
+import { type Lookup, onCluster, onGroup, onTopic } from "../../server/routing/needs.ts";
+import type { GetHistoryRequest } from "../../wire/generated/messages.ts";
+import { connectionService, statisticsService } from "../../wire/services.ts";
+import { closeConnection, listConnections } from "../connections/connection-service.ts";
+import { LOOKUP_MS, type MethodRow, unary } from "../method-row.ts";
+import { altersCluster, describesCluster, filtered, toSeeQueueHistory } from "../security/needs.ts";
 import {
   getClusterStatistics,
   getHistory,
@@ -16,9 +16,9 @@ import {
   listPartitionStatistics,
   listQueueStatistics,
   listTopicStatistics,
-} from "../statistics-service.js";
-import { getTopicTraffic } from "../topic-traffic.js";
-import { atWidestView } from "../widest-view.js";
+} from "../statistics-service.ts";
+import { getTopicTraffic } from "../topic-traffic.ts";
+import { atWidestView } from "../widest-view.ts";
 
 export const statisticsMethods: readonly MethodRow[] = [
   unary(statisticsService.GetClusterStatistics, {

@@ -1,16 +1,16 @@
-import type { CallContext } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import { metadataNotRead } from "../../base/refusals.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import { metadataNotRead } from "../../base/refusals.ts";
 import {
   type ClusterCompatibility,
   NEWEST_RELEASE,
   parseRelease,
   RELEASES,
-} from "../../base/settings/compatibility.js";
-import { shown } from "../../base/shown.js";
-import { awaitBrokers, BROKER_WAIT_MS_MAX } from "../../server/routing/await-brokers.js";
-import { awaitView } from "../../server/routing/await-view.js";
-import type { Edge } from "../edge.js";
+} from "../../base/settings/compatibility.ts";
+import { shown } from "../../base/shown.ts";
+import { awaitBrokers, BROKER_WAIT_MS_MAX } from "../../server/routing/await-brokers.ts";
+import { awaitView } from "../../server/routing/await-view.ts";
+import type { Edge } from "../edge.ts";
 
 /** @throws QuireError NOT_READY */
 export function getCompatibility({ view, ownDefaults }: Edge): ClusterCompatibility {

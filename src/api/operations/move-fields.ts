@@ -1,12 +1,12 @@
 /** Checks and converts the fields that name partitions and their moves. */
 
-import type { NodeId } from "../../base/ids.js";
-import { limits } from "../../base/limits.js";
-import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
-import type { MoveRequest } from "../../core/cluster/move-info.js";
-import type { MoveSelection } from "../../server/routing/operations/moves.js";
-import type { PartitionTargetMessage } from "../../wire/generated/messages.js";
-import { count, integer, nodeIdField, partitionNumber, refuseField, topicName } from "../validate.js";
+import type { NodeId } from "../../base/ids.ts";
+import { limits } from "../../base/limits.ts";
+import { isInternalTopic } from "../../base/topics/coordinator-topic.ts";
+import type { MoveRequest } from "../../core/cluster/move-info.ts";
+import type { MoveSelection } from "../../server/routing/operations/moves.ts";
+import type { PartitionTargetMessage } from "../../wire/generated/messages.ts";
+import { count, integer, nodeIdField, partitionNumber, refuseField, topicName } from "../validate.ts";
 
 /** The replicas of the internal topic move like all others. */
 const movedTopic = (name: string, field: string): string => (isInternalTopic(name) ? name : topicName(name, field));

@@ -1,8 +1,8 @@
 /** The RPCs of `OperationsService` that the controller answers. */
 
-import { type CallContext, maySee } from "../../base/call-context.js";
-import { brokerStateNumber, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
-import { limits } from "../../base/limits.js";
+import { type CallContext, maySee } from "../../base/call-context.ts";
+import { brokerStateNumber, brokerStateOfNumber } from "../../base/cluster/broker-state.ts";
+import { limits } from "../../base/limits.ts";
 import type {
   CancelMovesRequest,
   CancelMovesResponse,
@@ -13,13 +13,13 @@ import type {
   SetBrokerStateRequest,
   StartMovesRequest,
   ThrottleMovesRequest,
-} from "../../wire/generated/messages.js";
-import type { Empty, Init } from "../../wire/messages/messages.js";
-import { MOVE_PHASES } from "../../wire/messages/operations-messages.js";
-import type { Edge } from "../edge.js";
-import { decodePageToken, encodePageToken } from "../page-token.js";
-import { count, integerOr, nodeIdField, refuseField } from "../validate.js";
-import { moveField, selectionField, successorField, targetMessage, throttleField } from "./move-fields.js";
+} from "../../wire/generated/messages.ts";
+import type { Empty, Init } from "../../wire/messages/messages.ts";
+import { MOVE_PHASES } from "../../wire/messages/operations-messages.ts";
+import type { Edge } from "../edge.ts";
+import { decodePageToken, encodePageToken } from "../page-token.ts";
+import { count, integerOr, nodeIdField, refuseField } from "../validate.ts";
+import { moveField, selectionField, successorField, targetMessage, throttleField } from "./move-fields.ts";
 
 const PAGE_SIZE_DEFAULT = 100;
 

@@ -1,19 +1,19 @@
-import { type CallContext, maySee } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { partitionNotFound } from "../../base/refusals.js";
-import { plural } from "../../base/text/format.js";
-import { presentTopicIds } from "../../core/cluster/all-topics.js";
-import { estimateDurationMs } from "../../core/cluster/balance/estimate-duration.js";
-import { newestTopic } from "../../server/routing/newest-topic.js";
-import { checkOperationsEnabled } from "../../server/routing/operations/moves.js";
-import { findTopic } from "../../server/routing/topics.js";
-import { type PreviewGoal, previewMoves } from "../../server/statistics/plans/preview-moves.js";
-import type { PlanMovesRequest, PlanMovesResponse } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { Edge } from "../edge.js";
-import { integer, nodeIdField, refuseField, topicName } from "../validate.js";
-import { moveField, successorField, targetMessage, throttleField } from "./move-fields.js";
+import { type CallContext, maySee } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { partitionNotFound } from "../../base/refusals.ts";
+import { plural } from "../../base/text/format.ts";
+import { presentTopicIds } from "../../core/cluster/all-topics.ts";
+import { estimateDurationMs } from "../../core/cluster/balance/estimate-duration.ts";
+import { newestTopic } from "../../server/routing/newest-topic.ts";
+import { checkOperationsEnabled } from "../../server/routing/operations/moves.ts";
+import { findTopic } from "../../server/routing/topics.ts";
+import { type PreviewGoal, previewMoves } from "../../server/statistics/plans/preview-moves.ts";
+import type { PlanMovesRequest, PlanMovesResponse } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { Edge } from "../edge.ts";
+import { integer, nodeIdField, refuseField, topicName } from "../validate.ts";
+import { moveField, successorField, targetMessage, throttleField } from "./move-fields.ts";
 
 /** People read only the first moves, and the names of 5,000 may not fit into a response. */
 const NAMED_MOVES_MAX = 100;

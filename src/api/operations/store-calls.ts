@@ -1,15 +1,15 @@
 /** The RPCs of `OperationsService` for `quire restore --attach`. */
 
-import type { CallContext } from "../../base/call-context.js";
-import { checkTopicName } from "../../base/names.js";
-import { describeBounds, isWithin } from "../../base/topics/number-bounds.js";
-import { topicBounds } from "../../base/topics/topic-settings.js";
-import { checkTiersEnabled } from "../../server/routing/operations/store-of.js";
-import { awaitAttached } from "../../server/routing/topics.js";
-import type * as messages from "../../wire/generated/messages.js";
-import type { Empty, Init } from "../../wire/messages/messages.js";
-import type { Edge } from "../edge.js";
-import { integerOr, refuseField } from "../validate.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { checkTopicName } from "../../base/names.ts";
+import { describeBounds, isWithin } from "../../base/topics/number-bounds.ts";
+import { topicBounds } from "../../base/topics/topic-settings.ts";
+import { checkTiersEnabled } from "../../server/routing/operations/store-of.ts";
+import { awaitAttached } from "../../server/routing/topics.ts";
+import type * as messages from "../../wire/generated/messages.ts";
+import type { Empty, Init } from "../../wire/messages/messages.ts";
+import type { Edge } from "../edge.ts";
+import { integerOr, refuseField } from "../validate.ts";
 
 /** An id becomes part of a key in the store. */
 function idField(topicId: string, field: string): string {

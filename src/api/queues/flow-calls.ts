@@ -1,20 +1,20 @@
 /** The RPCs that read flows. */
 
-import { waivable } from "../../base/access/access.js";
-import { checkPermissions } from "../../base/access/check-permissions.js";
-import type { CallContext } from "../../base/call-context.js";
-import { features } from "../../base/feature-level.js";
-import { queueLimits } from "../../base/limits.js";
-import { flowLimits } from "../../base/queues/flow-link.js";
-import { requireFeature } from "../../base/refusals.js";
-import type { TopicPartition } from "../../core/cluster/view.js";
-import { onTopic } from "../../server/routing/needs.js";
-import { askFlows, listFlow } from "../../server/routing/queues/flows.js";
-import { checkReady } from "../../server/routing/topics.js";
-import type * as messages from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { Edge } from "../edge.js";
-import { count, integer, offsetField, partitionNumber, topicName } from "../validate.js";
+import { waivable } from "../../base/access/access.ts";
+import { checkPermissions } from "../../base/access/check-permissions.ts";
+import type { CallContext } from "../../base/call-context.ts";
+import { features } from "../../base/feature-level.ts";
+import { queueLimits } from "../../base/limits.ts";
+import { flowLimits } from "../../base/queues/flow-link.ts";
+import { requireFeature } from "../../base/refusals.ts";
+import type { TopicPartition } from "../../core/cluster/view.ts";
+import { onTopic } from "../../server/routing/needs.ts";
+import { askFlows, listFlow } from "../../server/routing/queues/flows.ts";
+import { checkReady } from "../../server/routing/topics.ts";
+import type * as messages from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { Edge } from "../edge.ts";
+import { count, integer, offsetField, partitionNumber, topicName } from "../validate.ts";
 
 function partitionOf({ view }: Edge, { topic, partition }: TopicPartition): TopicPartition {
   const at = { topic: topicName(topic, "topic"), partition: partitionNumber(partition, "partition") };

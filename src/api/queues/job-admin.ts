@@ -1,20 +1,20 @@
 /** The RPCs about single jobs and dead letters. */
 
-import type { CallContext } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import { queueLimits } from "../../base/limits.js";
-import type { ListedJob } from "../../core/broker/queues/queues-port.js";
-import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
-import { allAnswered, askPartitions } from "../../server/routing/queues/ask-partitions.js";
-import { forJobId } from "../../server/routing/queues/results/find-jobs.js";
-import type * as messages from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { JOB_STATE_NAMES } from "../../wire/messages/queue-messages.js";
-import type { Edge } from "../edge.js";
-import { decodePageToken, encodePageToken } from "../page-token.js";
-import { count, integerOr, offsetField, partitionNumber, refuseField } from "../validate.js";
-import { jobSearch, listedJobMessage, newestPage } from "./job-lists.js";
-import { newestQueueNamed } from "./queue-fields.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import { queueLimits } from "../../base/limits.ts";
+import type { ListedJob } from "../../core/broker/queues/queues-port.ts";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
+import { allAnswered, askPartitions } from "../../server/routing/queues/ask-partitions.ts";
+import { forJobId } from "../../server/routing/queues/results/find-jobs.ts";
+import type * as messages from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { JOB_STATE_NAMES } from "../../wire/messages/queue-messages.ts";
+import type { Edge } from "../edge.ts";
+import { decodePageToken, encodePageToken } from "../page-token.ts";
+import { count, integerOr, offsetField, partitionNumber, refuseField } from "../validate.ts";
+import { jobSearch, listedJobMessage, newestPage } from "./job-lists.ts";
+import { newestQueueNamed } from "./queue-fields.ts";
 
 const PAGE_SIZE = 100;
 /** A page ends after this many partitions even if it is not full, because they are asked one after the other. */

@@ -1,16 +1,16 @@
 /** The parts of ListJobs that search, and that sort by time. */
-import type { CallContext } from "../../base/call-context.js";
-import { queueLimits } from "../../base/limits.js";
-import { resultLimits } from "../../base/queues/job-results.js";
-import type { EndedState, EndKey, ListedJob } from "../../core/broker/queues/queues-port.js";
-import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
-import { listNewest } from "../../server/routing/queues/results/list-newest.js";
-import { checkResultsLevel } from "../../server/routing/queues/results/results-level.js";
-import type { ListedJobMessage, ListJobsResponse } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { Edge } from "../edge.js";
-import { decodePageToken, encodePageToken } from "../page-token.js";
-import { offsetField, refuseField } from "../validate.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { queueLimits } from "../../base/limits.ts";
+import { resultLimits } from "../../base/queues/job-results.ts";
+import type { EndedState, EndKey, ListedJob } from "../../core/broker/queues/queues-port.ts";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
+import { listNewest } from "../../server/routing/queues/results/list-newest.ts";
+import { checkResultsLevel } from "../../server/routing/queues/results/results-level.ts";
+import type { ListedJobMessage, ListJobsResponse } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { Edge } from "../edge.ts";
+import { decodePageToken, encodePageToken } from "../page-token.ts";
+import { offsetField, refuseField } from "../validate.ts";
 
 export const bytesOf = (base64: string | undefined): Buffer | undefined =>
   base64 === undefined ? undefined : Buffer.from(base64, "base64");

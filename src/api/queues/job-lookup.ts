@@ -1,20 +1,20 @@
 /** GetJob and AwaitJobs. */
-import type { CallContext } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import { queueLimits } from "../../base/limits.js";
-import { resultLimits } from "../../base/queues/job-results.js";
-import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
-import { awaitJobs as awaitAny } from "../../server/routing/queues/results/await-jobs.js";
-import { type Finding, inspectJob, type JobReference } from "../../server/routing/queues/results/find-jobs.js";
-import { checkResultsLevel } from "../../server/routing/queues/results/results-level.js";
-import type * as messages from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { JOB_STATE_NAMES } from "../../wire/messages/queue-messages.js";
-import type { Edge } from "../edge.js";
-import { count, integer, refuseField, required } from "../validate.js";
-import { placeField } from "./job-admin.js";
-import { bytesOf, listedJobMessage } from "./job-lists.js";
-import { newestQueueNamed, type QueueName, queueNamed } from "./queue-fields.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import { queueLimits } from "../../base/limits.ts";
+import { resultLimits } from "../../base/queues/job-results.ts";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
+import { awaitJobs as awaitAny } from "../../server/routing/queues/results/await-jobs.ts";
+import { type Finding, inspectJob, type JobReference } from "../../server/routing/queues/results/find-jobs.ts";
+import { checkResultsLevel } from "../../server/routing/queues/results/results-level.ts";
+import type * as messages from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { JOB_STATE_NAMES } from "../../wire/messages/queue-messages.ts";
+import type { Edge } from "../edge.ts";
+import { count, integer, refuseField, required } from "../validate.ts";
+import { placeField } from "./job-admin.ts";
+import { bytesOf, listedJobMessage } from "./job-lists.ts";
+import { newestQueueNamed, type QueueName, queueNamed } from "./queue-fields.ts";
 
 export async function getJob(
   edge: Edge,

@@ -1,11 +1,11 @@
 /** Jobs and verdicts as Take, Settle and StreamJobs present them: one message for each job. */
 
-import { QuireError } from "../../base/errors.js";
-import type { LeaseDelivery, Verdict } from "../../core/broker/queues/queues-port.js";
-import { RecordsCursor } from "../../wire/codecs/records-codec.js";
-import type { JobMessage } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { jobToken, type TokenQueue } from "./job-token.js";
+import { QuireError } from "../../base/errors.ts";
+import type { LeaseDelivery, Verdict } from "../../core/broker/queues/queues-port.ts";
+import { RecordsCursor } from "../../wire/codecs/records-codec.ts";
+import type { JobMessage } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { jobToken, type TokenQueue } from "./job-token.ts";
 
 export function jobsOf(queue: TokenQueue, lease: LeaseDelivery): (Init<JobMessage> & Pick<JobMessage, "token">)[] {
   const { group, cluster } = queue;

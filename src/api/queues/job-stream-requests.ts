@@ -1,12 +1,12 @@
 /** Checks of the messages of a StreamJobs stream. */
 
-import { queueLimits, relayedWorkLimits } from "../../base/limits.js";
-import { type EncodedResults, resultBytesOf, resultLimits } from "../../base/queues/job-results.js";
-import type { LeasedOffsets, Settlement } from "../../core/broker/queues/queues-port.js";
-import type { JobResultMessage } from "../../wire/generated/messages.js";
-import { count, refuseField } from "../validate.js";
-import { leaseOfToken, type TokenContent } from "./job-token.js";
-import { resultFields } from "./queue-fields.js";
+import { queueLimits, relayedWorkLimits } from "../../base/limits.ts";
+import { type EncodedResults, resultBytesOf, resultLimits } from "../../base/queues/job-results.ts";
+import type { LeasedOffsets, Settlement } from "../../core/broker/queues/queues-port.ts";
+import type { JobResultMessage } from "../../wire/generated/messages.ts";
+import { count, refuseField } from "../validate.ts";
+import { leaseOfToken, type TokenContent } from "./job-token.ts";
+import { resultFields } from "./queue-fields.ts";
 
 /** The results of a message with the same lease and outcome. `tokens` has one item for each offset. */
 export interface TokenSettlement extends Settlement {

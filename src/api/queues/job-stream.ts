@@ -1,29 +1,29 @@
-import { countdown } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import { KIB, limits, queueLimits, relayedWorkLimits } from "../../base/limits.js";
-import type { LeaseDelivery, LeasedOffsets, Verdict } from "../../core/broker/queues/queues-port.js";
-import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
-import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-stream.js";
-import { findQueue, findSameQueue } from "../../server/routing/queues/queue-groups.js";
-import { checkRelayLevel } from "../../server/routing/streams/relay-level.js";
-import { toWork, type Work, type WorkTaker, work } from "../../server/routing/streams/work.js";
+import { countdown } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import { KIB, limits, queueLimits, relayedWorkLimits } from "../../base/limits.ts";
+import type { LeaseDelivery, LeasedOffsets, Verdict } from "../../core/broker/queues/queues-port.ts";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
+import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-stream.ts";
+import { findQueue, findSameQueue } from "../../server/routing/queues/queue-groups.ts";
+import { checkRelayLevel } from "../../server/routing/streams/relay-level.ts";
+import { toWork, type Work, type WorkTaker, work } from "../../server/routing/streams/work.ts";
 import type {
   JobMessage,
   JobVerdictMessage,
   StreamJobsOpenMessage,
   StreamJobsRequest,
   StreamJobsResponse,
-} from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { toStatus } from "../../wire/status.js";
-import { type Edge, partRefused } from "../edge.js";
-import { integer, memberIdField, queueGroupName, refuseField, required, topicName } from "../validate.js";
-import { watchClient } from "../watch-client.js";
-import { jobsOf, refusalIn } from "./job-messages.js";
-import { parseHeldTokens, parseResults, type TokenSettlement } from "./job-stream-requests.js";
-import { jobToken, type TokenQueue, tokenQueue } from "./job-token.js";
-import { concurrencyField, descriptionField, leaseMsField } from "./queue-fields.js";
-import { weightOf } from "./result-fields.js";
+} from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { toStatus } from "../../wire/status.ts";
+import { type Edge, partRefused } from "../edge.ts";
+import { integer, memberIdField, queueGroupName, refuseField, required, topicName } from "../validate.ts";
+import { watchClient } from "../watch-client.ts";
+import { jobsOf, refusalIn } from "./job-messages.ts";
+import { parseHeldTokens, parseResults, type TokenSettlement } from "./job-stream-requests.ts";
+import { jobToken, type TokenQueue, tokenQueue } from "./job-token.ts";
+import { concurrencyField, descriptionField, leaseMsField } from "./queue-fields.ts";
+import { weightOf } from "./result-fields.ts";
 
 /** A message is written at this size, so that it fits into the 4 MiB of gRPC with the next lease. */
 const MESSAGE_BYTES = 512 * KIB;

@@ -1,7 +1,7 @@
-import { features, supports } from "../../base/feature-level.js";
-import { LEASES_PER_TERM } from "../../core/broker/queues/state/lease-id.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import { refuseField } from "../validate.js";
+import { features, supports } from "../../base/feature-level.ts";
+import { LEASES_PER_TERM } from "../../core/broker/queues/state/lease-id.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import { refuseField } from "../validate.ts";
 
 /** A queue group, as the tokens of its jobs name it. */
 export interface TokenQueue {

@@ -1,26 +1,26 @@
 /** The RPCs about queue groups as a whole. */
 
-import { type CallContext, maySee } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { checkQueueNumbers } from "../../base/queues/queue-settings.js";
-import { prefetchedJobs } from "../../core/broker/queues/prefetched-jobs.js";
-import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
-import { allAnswered, askPartitions } from "../../server/routing/queues/ask-partitions.js";
-import { livePollersOf } from "../../server/routing/queues/live-pollers.js";
-import { toUseDeadLetterRoute } from "../../server/routing/queues/queue-authors.js";
-import * as routing from "../../server/routing/queues/queue-groups.js";
-import { checkReady } from "../../server/routing/topics.js";
-import type * as messages from "../../wire/generated/messages.js";
-import type { Empty, Init } from "../../wire/messages/messages.js";
-import type { Edge } from "../edge.js";
-import { ListPage } from "../list-page.js";
-import { stepRefusal } from "../security/authorize-step.js";
-import { authorsBytes, authorshipField, parseAuthors, showsAuthors } from "../security/authorship.js";
-import { toWork } from "../security/needs.js";
-import { count, integer, queueGroupName, refuseField, topicName } from "../validate.js";
-import { newestQueueNamed, queueNamed } from "./queue-fields.js";
-import { settingsIn } from "./settings-in.js";
+import { type CallContext, maySee } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { checkQueueNumbers } from "../../base/queues/queue-settings.ts";
+import { prefetchedJobs } from "../../core/broker/queues/prefetched-jobs.ts";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
+import { allAnswered, askPartitions } from "../../server/routing/queues/ask-partitions.ts";
+import { livePollersOf } from "../../server/routing/queues/live-pollers.ts";
+import { toUseDeadLetterRoute } from "../../server/routing/queues/queue-authors.ts";
+import * as routing from "../../server/routing/queues/queue-groups.ts";
+import { checkReady } from "../../server/routing/topics.ts";
+import type * as messages from "../../wire/generated/messages.ts";
+import type { Empty, Init } from "../../wire/messages/messages.ts";
+import type { Edge } from "../edge.ts";
+import { ListPage } from "../list-page.ts";
+import { stepRefusal } from "../security/authorize-step.ts";
+import { authorsBytes, authorshipField, parseAuthors, showsAuthors } from "../security/authorship.ts";
+import { toWork } from "../security/needs.ts";
+import { count, integer, queueGroupName, refuseField, topicName } from "../validate.ts";
+import { newestQueueNamed, queueNamed } from "./queue-fields.ts";
+import { settingsIn } from "./settings-in.ts";
 
 const GROUPS_PER_PAGE = 100;
 /** The longest name that a protocol allows for a queue. */

@@ -1,17 +1,17 @@
 /** Checks of the fields that several requests about queue groups have. */
 
-import type { CallContext } from "../../base/call-context.js";
-import { limits, queueLimits } from "../../base/limits.js";
-import { type EncodedResults, resultLimits } from "../../base/queues/job-results.js";
-import type { LeasedOffsets, Settlement } from "../../core/broker/queues/queues-port.js";
-import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
-import { catchUpWithTopic } from "../../server/routing/newest-topic.js";
-import { findQueue } from "../../server/routing/queues/queue-groups.js";
-import type { JobResultMessage } from "../../wire/generated/messages.js";
-import { OUTCOMES } from "../../wire/messages/queue-messages.js";
-import type { Edge } from "../edge.js";
-import { integer, integerOr, queueGroupName, refuseField, topicName } from "../validate.js";
-import { singleResult } from "./result-fields.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { limits, queueLimits } from "../../base/limits.ts";
+import { type EncodedResults, resultLimits } from "../../base/queues/job-results.ts";
+import type { LeasedOffsets, Settlement } from "../../core/broker/queues/queues-port.ts";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
+import { catchUpWithTopic } from "../../server/routing/newest-topic.ts";
+import { findQueue } from "../../server/routing/queues/queue-groups.ts";
+import type { JobResultMessage } from "../../wire/generated/messages.ts";
+import { OUTCOMES } from "../../wire/messages/queue-messages.ts";
+import type { Edge } from "../edge.ts";
+import { integer, integerOr, queueGroupName, refuseField, topicName } from "../validate.ts";
+import { singleResult } from "./result-fields.ts";
 
 export interface QueueName {
   readonly topic: string;

@@ -1,16 +1,16 @@
-import type { CallContext } from "../../base/call-context.js";
-import { features } from "../../base/feature-level.js";
-import { queueLimits } from "../../base/limits.js";
-import { CLOCK_TOLERANCE_MS, checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../base/queues/job-options.js";
-import { requireFeature } from "../../base/refusals.js";
-import { allAnswered, askPartitions } from "../../server/routing/queues/ask-partitions.js";
-import { forJobId } from "../../server/routing/queues/results/find-jobs.js";
-import type { RescheduleJobRequest, RescheduleJobResponse } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { Edge } from "../edge.js";
-import { refuseField } from "../validate.js";
-import { placeField } from "./job-admin.js";
-import { newestQueueNamed } from "./queue-fields.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { features } from "../../base/feature-level.ts";
+import { queueLimits } from "../../base/limits.ts";
+import { CLOCK_TOLERANCE_MS, checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../base/queues/job-options.ts";
+import { requireFeature } from "../../base/refusals.ts";
+import { allAnswered, askPartitions } from "../../server/routing/queues/ask-partitions.ts";
+import { forJobId } from "../../server/routing/queues/results/find-jobs.ts";
+import type { RescheduleJobRequest, RescheduleJobResponse } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { Edge } from "../edge.ts";
+import { refuseField } from "../validate.ts";
+import { placeField } from "./job-admin.ts";
+import { newestQueueNamed } from "./queue-fields.ts";
 
 export async function rescheduleJob(
   edge: Edge,

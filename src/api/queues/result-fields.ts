@@ -1,8 +1,8 @@
 /** Checks of the results that workers send. */
-import { type EncodedResults, resultBytesOf, resultLimits, resultTooLarge } from "../../base/queues/job-results.js";
-import type { PackedResults } from "../../base/queues/packed-results.js";
-import type { Settlement } from "../../core/broker/queues/queues-port.js";
-import { refuseField } from "../validate.js";
+import { type EncodedResults, resultBytesOf, resultLimits, resultTooLarge } from "../../base/queues/job-results.ts";
+import type { PackedResults } from "../../base/queues/packed-results.ts";
+import type { Settlement } from "../../core/broker/queues/queues-port.ts";
+import { refuseField } from "../validate.ts";
 
 /** This many bytes of results count like one job toward the limits of unanswered settlements. */
 const BYTES_PER_JOB = 256;

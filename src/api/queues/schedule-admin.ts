@@ -1,33 +1,33 @@
 /** The RPCs about schedules. */
 
-import { implied } from "../../base/access/access.js";
-import { type CallContext, maySee } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import { features } from "../../base/feature-level.js";
-import { KIB, limits, queueLimits } from "../../base/limits.js";
-import { checkScheduleName } from "../../base/names.js";
-import { checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../base/queues/job-options.js";
-import { checkRecurrence, nextOrObstacle } from "../../base/queues/recurrence.js";
+import { implied } from "../../base/access/access.ts";
+import { type CallContext, maySee } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import { features } from "../../base/feature-level.ts";
+import { KIB, limits, queueLimits } from "../../base/limits.ts";
+import { checkScheduleName } from "../../base/names.ts";
+import { checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../base/queues/job-options.ts";
+import { checkRecurrence, nextOrObstacle } from "../../base/queues/recurrence.ts";
 import {
   AUTHORS_DENIED,
   MISSED_OCCURRENCES,
   SCHEDULE_OVERLAPS,
   SCHEDULE_RULES,
   type ScheduleHolder,
-} from "../../base/queues/schedule-rules.js";
-import { metadataBehind, requireFeature } from "../../base/refusals.js";
-import { queueTime, timeUnknown } from "../../core/broker/queues/queue-services.js";
-import type { HeldSchedule } from "../../core/broker/queues/queues-port.js";
-import type { ScheduleInfo, ScheduleSpec } from "../../core/cluster/queue-info.js";
-import { onTopic } from "../../server/routing/needs.js";
-import { changeQueues } from "../../server/routing/queues/queue-groups.js";
-import { checkReady } from "../../server/routing/topics.js";
-import type * as messages from "../../wire/generated/messages.js";
-import type { Empty, Init } from "../../wire/messages/messages.js";
-import type { Edge } from "../edge.js";
-import { ListPage } from "../list-page.js";
-import { authorsBytes, authorshipField, parseAuthors, showsAuthors } from "../security/authorship.js";
-import { count, refuseField, required, topicName } from "../validate.js";
+} from "../../base/queues/schedule-rules.ts";
+import { metadataBehind, requireFeature } from "../../base/refusals.ts";
+import { queueTime, timeUnknown } from "../../core/broker/queues/queue-services.ts";
+import type { HeldSchedule } from "../../core/broker/queues/queues-port.ts";
+import type { ScheduleInfo, ScheduleSpec } from "../../core/cluster/queue-info.ts";
+import { onTopic } from "../../server/routing/needs.ts";
+import { changeQueues } from "../../server/routing/queues/queue-groups.ts";
+import { checkReady } from "../../server/routing/topics.ts";
+import type * as messages from "../../wire/generated/messages.ts";
+import type { Empty, Init } from "../../wire/messages/messages.ts";
+import type { Edge } from "../edge.ts";
+import { ListPage } from "../list-page.ts";
+import { authorsBytes, authorshipField, parseAuthors, showsAuthors } from "../security/authorship.ts";
+import { count, refuseField, required, topicName } from "../validate.ts";
 
 export async function setSchedule(
   edge: Edge,

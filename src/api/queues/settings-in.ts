@@ -1,6 +1,6 @@
-import { queueSettingRows } from "../../base/queues/queue-setting-rows.js";
-import type { QueueSettings } from "../../base/queues/queue-settings.js";
-import type { ConfigureQueueRequest } from "../../wire/generated/messages.js";
+import { queueSettingRows } from "../../base/queues/queue-setting-rows.ts";
+import type { QueueSettings } from "../../base/queues/queue-settings.ts";
+import type { ConfigureQueueRequest } from "../../wire/generated/messages.ts";
 
 const SETTING_NAMES: readonly string[] = [...queueSettingRows.map(({ name }) => name), "paused", "filter"];
 

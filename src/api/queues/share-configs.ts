@@ -1,21 +1,21 @@
 /** The methods of BackupService for Kafka's share groups. */
 
-import { type CallContext, maySee } from "../../base/call-context.js";
-import { features } from "../../base/feature-level.js";
-import { limits } from "../../base/limits.js";
-import { checkQueueGroupName } from "../../base/names.js";
-import { SHARE_CONFIGS } from "../../base/queues/share-configs.js";
-import { requireFeature } from "../../base/refusals.js";
-import { addShareSettings, checkShareLevel, replaceShareSettings } from "../../server/routing/queues/share-settings.js";
+import { type CallContext, maySee } from "../../base/call-context.ts";
+import { features } from "../../base/feature-level.ts";
+import { limits } from "../../base/limits.ts";
+import { checkQueueGroupName } from "../../base/names.ts";
+import { SHARE_CONFIGS } from "../../base/queues/share-configs.ts";
+import { requireFeature } from "../../base/refusals.ts";
+import { addShareSettings, checkShareLevel, replaceShareSettings } from "../../server/routing/queues/share-settings.ts";
 import type {
   ListShareConfigsRequest,
   ListShareConfigsResponse,
   RestoreShareConfigsRequest,
-} from "../../wire/generated/messages.js";
-import type { Empty, Init } from "../../wire/messages/messages.js";
-import type { Edge } from "../edge.js";
-import { decodePageToken, tokenAfterPage } from "../page-token.js";
-import { refuseField } from "../validate.js";
+} from "../../wire/generated/messages.ts";
+import type { Empty, Init } from "../../wire/messages/messages.ts";
+import type { Edge } from "../edge.ts";
+import { decodePageToken, tokenAfterPage } from "../page-token.ts";
+import { refuseField } from "../validate.ts";
 
 /** Answers from the view, because backups must work without a controller. */
 export async function listShareConfigs(

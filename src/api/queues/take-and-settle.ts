@@ -1,28 +1,28 @@
 /** Take and Settle, for workers without a stream. */
 
-import { type CallContext, countdown } from "../../base/call-context.js";
-import { queueSubscription } from "../../base/connections/subscription-log.js";
-import { QuireError } from "../../base/errors.js";
-import { limits, queueLimits } from "../../base/limits.js";
-import type { PartitionRequest, Verdict } from "../../core/broker/queues/queues-port.js";
-import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
-import { askPartitions } from "../../server/routing/queues/ask-partitions.js";
-import { take as takeLeases } from "../../server/routing/queues/take.js";
+import { type CallContext, countdown } from "../../base/call-context.ts";
+import { queueSubscription } from "../../base/connections/subscription-log.ts";
+import { QuireError } from "../../base/errors.ts";
+import { limits, queueLimits } from "../../base/limits.ts";
+import type { PartitionRequest, Verdict } from "../../core/broker/queues/queues-port.ts";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
+import { askPartitions } from "../../server/routing/queues/ask-partitions.ts";
+import { take as takeLeases } from "../../server/routing/queues/take.ts";
 import type {
   JobResultMessage,
   SettleRequest,
   SettleResponse,
   TakeRequest,
   TakeResponse,
-} from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { toStatus } from "../../wire/status.js";
-import { type Edge, partRefused } from "../edge.js";
-import { requireMetadata } from "../lost-metadata.js";
-import { count, integer, integerOr } from "../validate.js";
-import { jobsOf, refusalIn } from "./job-messages.js";
-import { leaseOfToken, tokenQueue } from "./job-token.js";
-import { leaseMsField, queueNamed, resultFields } from "./queue-fields.js";
+} from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { toStatus } from "../../wire/status.ts";
+import { type Edge, partRefused } from "../edge.ts";
+import { requireMetadata } from "../lost-metadata.ts";
+import { count, integer, integerOr } from "../validate.ts";
+import { jobsOf, refusalIn } from "./job-messages.ts";
+import { leaseOfToken, tokenQueue } from "./job-token.ts";
+import { leaseMsField, queueNamed, resultFields } from "./queue-fields.ts";
 
 const LEASE_MS = 30_000;
 const WAIT_MS_MAX = 60_000;

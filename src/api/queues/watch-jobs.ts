@@ -1,11 +1,11 @@
-import { MIB } from "../../base/limits.js";
-import type { JobWatcher } from "../../core/broker/queues/queues-port.js";
-import type { ServerStream } from "../../server/listener/grpc/server-stream.js";
-import type { WatchJobsRequest, WatchJobsResponse } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.js";
-import type { Edge } from "../edge.js";
-import { queueIdField } from "./queue-fields.js";
+import { MIB } from "../../base/limits.ts";
+import type { JobWatcher } from "../../core/broker/queues/queues-port.ts";
+import type { ServerStream } from "../../server/listener/grpc/server-stream.ts";
+import type { WatchJobsRequest, WatchJobsResponse } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.ts";
+import type { Edge } from "../edge.ts";
+import { queueIdField } from "./queue-fields.ts";
 
 const WAITING_BYTES_MAX = 4 * MIB;
 const EVENT_BYTES = 64;

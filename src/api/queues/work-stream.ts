@@ -1,20 +1,20 @@
-import { queueSubscription } from "../../base/connections/subscription-log.js";
-import { QuireError } from "../../base/errors.js";
-import { KIB, limits, MIB, queueLimits } from "../../base/limits.js";
-import type { LocalQueue } from "../../core/broker/queues/local-queue.js";
-import type { LeaseDelivery, LeasedOffsets, Settlement, Taker, Verdict } from "../../core/broker/queues/queues-port.js";
-import { answerOf } from "../../server/listener/grpc/answer-of.js";
-import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-stream.js";
-import { attachWorker } from "../../server/routing/queues/attach-worker.js";
-import type { SettlementResultMessage, WorkOpenMessage, WorkResponse } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { SettlementMessage, WorkRequest } from "../../wire/messages/work-messages.js";
-import { type Edge, refused } from "../edge.js";
-import { authorizeStream } from "../security/authorize-step.js";
-import { toWork } from "../security/needs.js";
-import { count, integer, memberIdField, offsetField, partitionNumber, refuseField, required } from "../validate.js";
-import { concurrencyField, descriptionField, leaseMsField, queueIdField, resultFields } from "./queue-fields.js";
-import { resultList, weightOf } from "./result-fields.js";
+import { queueSubscription } from "../../base/connections/subscription-log.ts";
+import { QuireError } from "../../base/errors.ts";
+import { KIB, limits, MIB, queueLimits } from "../../base/limits.ts";
+import type { LocalQueue } from "../../core/broker/queues/local-queue.ts";
+import type { LeaseDelivery, LeasedOffsets, Settlement, Taker, Verdict } from "../../core/broker/queues/queues-port.ts";
+import { answerOf } from "../../server/listener/grpc/answer-of.ts";
+import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-stream.ts";
+import { attachWorker } from "../../server/routing/queues/attach-worker.ts";
+import type { SettlementResultMessage, WorkOpenMessage, WorkResponse } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { SettlementMessage, WorkRequest } from "../../wire/messages/work-messages.ts";
+import { type Edge, refused } from "../edge.ts";
+import { authorizeStream } from "../security/authorize-step.ts";
+import { toWork } from "../security/needs.ts";
+import { count, integer, memberIdField, offsetField, partitionNumber, refuseField, required } from "../validate.ts";
+import { concurrencyField, descriptionField, leaseMsField, queueIdField, resultFields } from "./queue-fields.ts";
+import { resultList, weightOf } from "./result-fields.ts";
 
 /** The worker gets no further jobs while this many bytes wait for it. */
 const WAITING_BYTES_MAX = MIB;

@@ -1,20 +1,20 @@
-import { QuireError } from "../../base/errors.js";
-import { resultBytesOf, takeMessage } from "../../base/queues/job-results.js";
-import { PackedResults } from "../../base/queues/packed-results.js";
-import type { BrokerInfo } from "../../core/cluster/view.js";
+import { QuireError } from "../../base/errors.ts";
+import { resultBytesOf, takeMessage } from "../../base/queues/job-results.ts";
+import { PackedResults } from "../../base/queues/packed-results.ts";
+import type { BrokerInfo } from "../../core/cluster/view.ts";
 import type {
   NumberedSettlement,
   OpenWorkChannel,
   WorkerIdentity,
   WorkReport,
-} from "../../server/routing/streams/work/work-channel.js";
-import type { BrokerStreams } from "../../wire/broker-streams.js";
-import type { WorkResponse } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { OUTCOMES } from "../../wire/messages/queue-messages.js";
-import type { SettlementMessage } from "../../wire/messages/work-messages.js";
-import { queueService } from "../../wire/services.js";
-import { fromStatus } from "../../wire/status.js";
+} from "../../server/routing/streams/work/work-channel.ts";
+import type { BrokerStreams } from "../../wire/broker-streams.ts";
+import type { WorkResponse } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { OUTCOMES } from "../../wire/messages/queue-messages.ts";
+import type { SettlementMessage } from "../../wire/messages/work-messages.ts";
+import { queueService } from "../../wire/services.ts";
+import { fromStatus } from "../../wire/status.ts";
 
 /** With 1,000 offsets in each, a message stays within the 100,000 that a Work stream accepts. */
 const SETTLEMENTS_PER_MESSAGE = 100;

@@ -1,19 +1,19 @@
-import { QuireError } from "../../base/errors.js";
-import { type NodeId, offset } from "../../base/ids.js";
-import { limits } from "../../base/limits.js";
-import type { BrokerInfo } from "../../core/cluster/view.js";
+import { QuireError } from "../../base/errors.ts";
+import { type NodeId, offset } from "../../base/ids.ts";
+import { limits } from "../../base/limits.ts";
+import type { BrokerInfo } from "../../core/cluster/view.ts";
 import type {
   PartitionRead,
   PartitionReadEvents,
   PartitionReadRequest,
   ReadBatches,
   RemoteReads,
-} from "../../server/routing/streams/follow/partition-read.js";
-import type { BrokerStream, BrokerStreams } from "../../wire/broker-streams.js";
-import type { SubscribeBatches, SubscribeRequest, SubscribeResponse } from "../../wire/messages/messages.js";
-import { fetchService } from "../../wire/services.js";
-import { fromStatus } from "../../wire/status.js";
-import { positionMessage } from "../offset-messages.js";
+} from "../../server/routing/streams/follow/partition-read.ts";
+import type { BrokerStream, BrokerStreams } from "../../wire/broker-streams.ts";
+import type { SubscribeBatches, SubscribeRequest, SubscribeResponse } from "../../wire/messages/messages.ts";
+import { fetchService } from "../../wire/services.ts";
+import { fromStatus } from "../../wire/status.ts";
+import { positionMessage } from "../offset-messages.ts";
 
 type Streams = Pick<BrokerStreams<BrokerInfo>, "open">;
 

@@ -7,7 +7,7 @@ import {
   OPERATIONS,
   type Quota,
   RESOURCES,
-} from "../../base/access/access.js";
+} from "../../base/access/access.ts";
 import {
   isAnyName,
   isAnyRole,
@@ -17,14 +17,14 @@ import {
   JWT_PREFIX,
   PLAIN_NAMES,
   STORED_NAMES,
-} from "../../base/access/access-names.js";
-import { isHost } from "../../base/access/networks.js";
-import { hasConditions, parsePrincipal } from "../../base/access/principals.js";
-import { isRuleName, ruleFilterProblem } from "../../base/access/rule-names.js";
-import { accessLimits } from "../../base/limits.js";
-import { isTokenId } from "../../server/security/logins/api-token.js";
-import type { ChangeRulesRequest, SetQuotaRequest } from "../../wire/generated/messages.js";
-import { count, integer, oneOf, refuseField, required } from "../validate.js";
+} from "../../base/access/access-names.ts";
+import { isHost } from "../../base/access/networks.ts";
+import { hasConditions, parsePrincipal } from "../../base/access/principals.ts";
+import { isRuleName, ruleFilterProblem } from "../../base/access/rule-names.ts";
+import { accessLimits } from "../../base/limits.ts";
+import { isTokenId } from "../../server/security/logins/api-token.ts";
+import type { ChangeRulesRequest, SetQuotaRequest } from "../../wire/generated/messages.ts";
+import { count, integer, oneOf, refuseField, required } from "../validate.ts";
 
 const OTHER_NAMES =
   `or ${JWT_PREFIX} and the exact name in a JWT, ` +

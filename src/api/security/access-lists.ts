@@ -1,18 +1,18 @@
 /** The RPCs that list users, rules and quotas. */
-import type { AccessRule } from "../../base/access/access.js";
-import { hasConditions, holderOf } from "../../base/access/principals.js";
-import type { CallContext } from "../../base/call-context.js";
-import { accessLimits } from "../../base/limits.js";
-import { describeUser } from "../../core/cluster/access-info.js";
-import { ruleKey } from "../../core/cluster/metadata/rule-table.js";
-import { newestAccess } from "../../server/routing/access.js";
-import { onCluster } from "../../server/routing/needs.js";
-import type * as messages from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { Edge } from "../edge.js";
-import { ListPage } from "../list-page.js";
-import { refuseField } from "../validate.js";
-import { principalField } from "./access-fields.js";
+import type { AccessRule } from "../../base/access/access.ts";
+import { hasConditions, holderOf } from "../../base/access/principals.ts";
+import type { CallContext } from "../../base/call-context.ts";
+import { accessLimits } from "../../base/limits.ts";
+import { describeUser } from "../../core/cluster/access-info.ts";
+import { ruleKey } from "../../core/cluster/metadata/rule-table.ts";
+import { newestAccess } from "../../server/routing/access.ts";
+import { onCluster } from "../../server/routing/needs.ts";
+import type * as messages from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { Edge } from "../edge.ts";
+import { ListPage } from "../list-page.ts";
+import { refuseField } from "../validate.ts";
+import { principalField } from "./access-fields.ts";
 
 /** A page token names at most this much of the selection, so that the token stays within its limit. */
 const SELECTION_LENGTH_MAX = 100;

@@ -1,10 +1,10 @@
 /** Applies the `steps` in the row of a bidirectional stream. */
 
-import { checkPermissions, whenWithdrawn } from "../../base/access/check-permissions.js";
-import type { CallContext } from "../../base/call-context.js";
-import type { QuireError } from "../../base/errors.js";
-import type { Lookup } from "../../server/routing/needs.js";
-import type { Needs } from "./needs.js";
+import { checkPermissions, whenWithdrawn } from "../../base/access/check-permissions.ts";
+import type { CallContext } from "../../base/call-context.ts";
+import type { QuireError } from "../../base/errors.ts";
+import type { Lookup } from "../../server/routing/needs.ts";
+import type { Needs } from "./needs.ts";
 
 /** Returns PERMISSION_DENIED if the caller may not take a step. */
 export const stepRefusal = <Step>(

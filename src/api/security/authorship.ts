@@ -1,24 +1,24 @@
 /** Shows the authors of routes to a backup, and takes them from a restore. */
 
-import type { CredentialKind, Permission } from "../../base/access/access.js";
+import type { CredentialKind, Permission } from "../../base/access/access.ts";
 import {
   AUTHORS_MAX,
   type Author,
   type Authored,
   type Authorship,
   type WithAuthorship,
-} from "../../base/access/authors.js";
-import { checkPermissions } from "../../base/access/check-permissions.js";
-import type { CallContext } from "../../base/call-context.js";
-import { features, supports } from "../../base/feature-level.js";
-import { KIB } from "../../base/limits.js";
-import { requireFeature } from "../../base/refusals.js";
-import { shown } from "../../base/shown.js";
-import { onCluster } from "../../server/routing/needs.js";
-import { checkReady } from "../../server/routing/topics.js";
-import type { Edge } from "../edge.js";
-import { count, refuseField } from "../validate.js";
-import { ruleField } from "./access-fields.js";
+} from "../../base/access/authors.ts";
+import { checkPermissions } from "../../base/access/check-permissions.ts";
+import type { CallContext } from "../../base/call-context.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { KIB } from "../../base/limits.ts";
+import { requireFeature } from "../../base/refusals.ts";
+import { shown } from "../../base/shown.ts";
+import { onCluster } from "../../server/routing/needs.ts";
+import { checkReady } from "../../server/routing/topics.ts";
+import type { Edge } from "../edge.ts";
+import { count, refuseField } from "../validate.ts";
+import { ruleField } from "./access-fields.ts";
 
 const CREDENTIALS: readonly CredentialKind[] = ["password", "token", "certificate", "jwt"];
 const AUTHORS_BYTES_MAX = 128 * KIB;

@@ -1,7 +1,7 @@
-import type { CallContext } from "../../base/call-context.js";
-import type { GetCallerResponse } from "../../wire/generated/messages.js";
-import type { Empty, Init } from "../../wire/messages/messages.js";
-import type { Edge } from "../edge.js";
+import type { CallContext } from "../../base/call-context.ts";
+import type { GetCallerResponse } from "../../wire/generated/messages.ts";
+import type { Empty, Init } from "../../wire/messages/messages.ts";
+import type { Edge } from "../edge.ts";
 
 export async function getCaller(
   { view, waivers }: Edge,

@@ -3,11 +3,11 @@
  * server/routing/needs.ts.
  */
 
-import type { Permission, Permissions } from "../../base/access/access.js";
-import { onQueue as onServedQueue, ruleNameOfVhost } from "../../base/access/scoped-rule-names.js";
-import type { Caller } from "../../base/call-context.js";
-import type { AccessCommand } from "../../core/cluster/access-info.js";
-import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
+import type { Permission, Permissions } from "../../base/access/access.ts";
+import { onQueue as onServedQueue, ruleNameOfVhost } from "../../base/access/scoped-rule-names.ts";
+import type { Caller } from "../../base/call-context.ts";
+import type { AccessCommand } from "../../core/cluster/access-info.ts";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
 import {
   asProducer,
   type Lookup,
@@ -18,10 +18,10 @@ import {
   onTopic,
   queueOf,
   toFinishJobs,
-} from "../../server/routing/needs.js";
-import type { JoinRequestEnter, ProgressMessage } from "../../wire/generated/messages.js";
-import type { ProduceBatch } from "../../wire/messages/messages.js";
-import { parseJobToken } from "../queues/job-token.js";
+} from "../../server/routing/needs.ts";
+import type { JoinRequestEnter, ProgressMessage } from "../../wire/generated/messages.ts";
+import type { ProduceBatch } from "../../wire/messages/messages.ts";
+import { parseJobToken } from "../queues/job-token.ts";
 
 /** Returns the permissions that a request, or a step of a stream, needs. */
 export type Needs<Request> = (request: Request, lookup: Lookup, caller: Caller) => readonly Permission[];

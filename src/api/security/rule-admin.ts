@@ -1,10 +1,10 @@
 /** The RPCs that change rules and quotas. */
-import type { CallContext } from "../../base/call-context.js";
-import { changeAccess } from "../../server/routing/access.js";
-import type { ChangeRulesRequest, ChangeRulesResponse, SetQuotaRequest } from "../../wire/generated/messages.js";
-import type { Empty } from "../../wire/messages/messages.js";
-import type { Edge } from "../edge.js";
-import { quotaField, rulesField } from "./access-fields.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { changeAccess } from "../../server/routing/access.ts";
+import type { ChangeRulesRequest, ChangeRulesResponse, SetQuotaRequest } from "../../wire/generated/messages.ts";
+import type { Empty } from "../../wire/messages/messages.ts";
+import type { Edge } from "../edge.ts";
+import { quotaField, rulesField } from "./access-fields.ts";
 
 export async function changeRules(
   edge: Edge,

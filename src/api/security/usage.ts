@@ -1,12 +1,12 @@
 /** Measures what requests and responses use of a quota, for the `usage` of rows. */
 
-import { limits } from "../../base/limits.js";
-import type { CopiedBatch } from "../../base/records/copied-batch.js";
-import type { Amount } from "../../server/listener/grpc/method-rules.js";
-import { bytesOfRecords } from "../../server/security/quotas/bytes-of-records.js";
-import type { Usage } from "../../server/security/quotas/meter.js";
-import type { AppendRecordMessage } from "../../wire/generated/messages.js";
-import type { Init, RecordBatch } from "../../wire/messages/messages.js";
+import { limits } from "../../base/limits.ts";
+import type { CopiedBatch } from "../../base/records/copied-batch.ts";
+import type { Amount } from "../../server/listener/grpc/method-rules.ts";
+import { bytesOfRecords } from "../../server/security/quotas/bytes-of-records.ts";
+import type { Usage } from "../../server/security/quotas/meter.ts";
+import type { AppendRecordMessage } from "../../wire/generated/messages.ts";
+import type { Init, RecordBatch } from "../../wire/messages/messages.ts";
 
 export const REQUEST: Usage = { requestsPerSecond: 1 };
 export const READ: Usage = { ...REQUEST, bytesOutPerSecond: 0, recordsOutPerSecond: 0 };

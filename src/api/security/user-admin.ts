@@ -2,18 +2,18 @@
  * The RPCs that change users and tokens. The controller gets only verifiers and hashes, except for an access key, whose
  * secret every broker needs.
  */
-import { assert } from "../../base/assert.js";
-import type { CallContext } from "../../base/call-context.js";
-import { accessLimits } from "../../base/limits.js";
-import type { SetUser } from "../../core/cluster/access-info.js";
-import { changeAccess, checkUsersEnabled } from "../../server/routing/access.js";
-import { newAccessKey, newToken } from "../../server/security/logins/api-token.js";
-import { verifiersFor } from "../../server/security/logins/password-verifiers.js";
-import type * as messages from "../../wire/generated/messages.js";
-import type { Empty, Init } from "../../wire/messages/messages.js";
-import type { Edge } from "../edge.js";
-import { integer, refuseField } from "../validate.js";
-import { descriptionField, notesField, passwordField, rolesField, storedName, tokenIdField } from "./access-fields.js";
+import { assert } from "../../base/assert.ts";
+import type { CallContext } from "../../base/call-context.ts";
+import { accessLimits } from "../../base/limits.ts";
+import type { SetUser } from "../../core/cluster/access-info.ts";
+import { changeAccess, checkUsersEnabled } from "../../server/routing/access.ts";
+import { newAccessKey, newToken } from "../../server/security/logins/api-token.ts";
+import { verifiersFor } from "../../server/security/logins/password-verifiers.ts";
+import type * as messages from "../../wire/generated/messages.ts";
+import type { Empty, Init } from "../../wire/messages/messages.ts";
+import type { Edge } from "../edge.ts";
+import { integer, refuseField } from "../validate.ts";
+import { descriptionField, notesField, passwordField, rolesField, storedName, tokenIdField } from "./access-fields.ts";
 
 export async function setUser(
   edge: Edge,

@@ -1,5 +1,5 @@
-import { type CallContext, maySee } from "../../base/call-context.js";
-import type { ClusterView } from "../../core/cluster/view.js";
+import { type CallContext, maySee } from "../../base/call-context.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
 
 /** The part of the cluster view from which lists of topics are made. */
 type TopicsView = Pick<ClusterView, "topics" | "topic">;

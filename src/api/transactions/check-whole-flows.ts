@@ -1,6 +1,6 @@
-import type { FlowLink, FlowRelative } from "../../base/queues/flow-link.js";
-import type { PartitionRecords } from "../../server/routing/plain-record.js";
-import { refuseField } from "../validate.js";
+import type { FlowLink, FlowRelative } from "../../base/queues/flow-link.ts";
+import type { PartitionRecords } from "../../server/routing/plain-record.ts";
+import { refuseField } from "../validate.ts";
 
 interface PlacedJob {
   readonly topic: string;

@@ -1,13 +1,13 @@
-import { countdown } from "../../base/call-context.js";
-import type { QuireError } from "../../base/errors.js";
-import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-stream.js";
-import type { EndTransactionsRequest, EndTransactionsResponse } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { transactionService } from "../../wire/services.js";
-import { toStatus } from "../../wire/status.js";
-import { type Edge, partRefused } from "../edge.js";
-import { required } from "../validate.js";
-import { endAs } from "./transaction-service.js";
+import { countdown } from "../../base/call-context.ts";
+import type { QuireError } from "../../base/errors.ts";
+import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-stream.ts";
+import type { EndTransactionsRequest, EndTransactionsResponse } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { transactionService } from "../../wire/services.ts";
+import { toStatus } from "../../wire/status.ts";
+import { type Edge, partRefused } from "../edge.ts";
+import { required } from "../validate.ts";
+import { endAs } from "./transaction-service.ts";
 
 /** With this many requests in progress, the stream reads no further ones. */
 const REQUESTS_MAX = 64;

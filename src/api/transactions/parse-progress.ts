@@ -1,11 +1,11 @@
-import { queueLimits, transactionLimits } from "../../base/limits.js";
-import { resultBytesOf, resultLimits } from "../../base/queues/job-results.js";
-import { PackedResults } from "../../base/queues/packed-results.js";
-import type { Progress } from "../../server/routing/transactions/add-progress.js";
-import type { ProgressMessage } from "../../wire/generated/messages.js";
-import { leaseOfToken } from "../queues/job-token.js";
-import { shortened } from "../queues/queue-fields.js";
-import { resultList, singleResult } from "../queues/result-fields.js";
+import { queueLimits, transactionLimits } from "../../base/limits.ts";
+import { resultBytesOf, resultLimits } from "../../base/queues/job-results.ts";
+import { PackedResults } from "../../base/queues/packed-results.ts";
+import type { Progress } from "../../server/routing/transactions/add-progress.ts";
+import type { ProgressMessage } from "../../wire/generated/messages.ts";
+import { leaseOfToken } from "../queues/job-token.ts";
+import { shortened } from "../queues/queue-fields.ts";
+import { resultList, singleResult } from "../queues/result-fields.ts";
 import {
   count,
   groupName,
@@ -15,7 +15,7 @@ import {
   partitionNumber,
   refuseField,
   topicName,
-} from "../validate.js";
+} from "../validate.ts";
 
 /** @throws QuireError INVALID_FIELD, INVALID_NAME */
 export function parseProgress(message: ProgressMessage | null, countMin: number, clusterId: string): Progress {

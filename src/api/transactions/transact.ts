@@ -1,25 +1,25 @@
-import type { CallContext } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import { queueLimits, transactionLimits } from "../../base/limits.js";
-import { partitionRecords } from "../../server/routing/append.js";
-import { placingAgain } from "../../server/routing/await-fence.js";
-import { checkRecords, encodeBatch, sizeLimitsFor } from "../../server/routing/encode-batch.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import { queueLimits, transactionLimits } from "../../base/limits.ts";
+import { partitionRecords } from "../../server/routing/append.ts";
+import { placingAgain } from "../../server/routing/await-fence.ts";
+import { checkRecords, encodeBatch, sizeLimitsFor } from "../../server/routing/encode-batch.ts";
 import type {
   PartitionAppend,
   PartitionRecords,
   PlainRecord,
   WrittenRecords,
-} from "../../server/routing/plain-record.js";
-import { findTopic } from "../../server/routing/topics.js";
-import type { WholeTransactions } from "../../server/routing/transactions/whole-transactions.js";
-import type { TransactRequest, TransactResponse } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { answerByRecord } from "../append-answer.js";
-import { noteRecords } from "../connections/keyed-writes.js";
-import type { Edge } from "../edge.js";
-import { count, partitionNumber, refuseField, topicName } from "../validate.js";
-import { checkWholeFlows } from "./check-whole-flows.js";
-import { parseProgress } from "./parse-progress.js";
+} from "../../server/routing/plain-record.ts";
+import { findTopic } from "../../server/routing/topics.ts";
+import type { WholeTransactions } from "../../server/routing/transactions/whole-transactions.ts";
+import type { TransactRequest, TransactResponse } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { answerByRecord } from "../append-answer.ts";
+import { noteRecords } from "../connections/keyed-writes.ts";
+import type { Edge } from "../edge.ts";
+import { count, partitionNumber, refuseField, topicName } from "../validate.ts";
+import { checkWholeFlows } from "./check-whole-flows.ts";
+import { parseProgress } from "./parse-progress.ts";
 
 const TOPICS_MAX = 1_000;
 

@@ -3,9 +3,9 @@
  * authorities of fleets.
  */
 
-import { features, supports } from "../feature-level.js";
-import { accessLimits } from "../limits.js";
-import { featureRefusal } from "../refusals.js";
+import { features, supports } from "../feature-level.ts";
+import { accessLimits } from "../limits.ts";
+import { featureRefusal } from "../refusals.ts";
 
 /** The beginning of the names of users and roles that come from JWTs. */
 export const JWT_PREFIX = "oidc:";

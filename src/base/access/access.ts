@@ -1,8 +1,8 @@
 /**
  * The terms of access control that brokers, the client and the console share. docs/operate/security.md explains them.
  */
-import type { QuireError } from "../errors.js";
-import { targetOf } from "../topics/companion-topic.js";
+import type { QuireError } from "../errors.ts";
+import { targetOf } from "../topics/companion-topic.ts";
 
 /** `impersonate` is only for a virtual host of AMQP, from feature level 10 on. See also `KAFKA_OPERATIONS`. */
 export const OPERATIONS = [

@@ -1,6 +1,6 @@
 /** The users on whose behalf brokers move records after the request has ended. Pure. */
-import type { Caller } from "../call-context.js";
-import type { AccessRule } from "./access.js";
+import type { Caller } from "../call-context.ts";
+import type { AccessRule } from "./access.ts";
 
 /** Stored as JSON. It has the roles of a JWT or a device, because the cluster metadata does not. */
 export interface Author extends Pick<Caller, "credential" | "roles" | "hasUnknownRoles"> {

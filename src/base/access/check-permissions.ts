@@ -1,5 +1,5 @@
-import type { QuireError } from "../errors.js";
-import type { AccessRule, Permission, Permissions } from "./access.js";
+import type { QuireError } from "../errors.ts";
+import type { AccessRule, Permission, Permissions } from "./access.ts";
 
 /** Decides by the rules that this broker has now. @throws QuireError PERMISSION_DENIED */
 export function checkPermissions(permissions: Permissions, needed: readonly Permission[]): void {

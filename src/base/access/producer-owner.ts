@@ -6,7 +6,7 @@
  * Two owners have the same hash with a probability of 1 in 430,000, and can then use each other's ids. Ids below 2^46
  * have no owner. They belong to named producers and to callers without a login, or are from an earlier release.
  */
-import { murmur2 } from "../algorithms/murmur2.js";
+import { murmur2 } from "../algorithms/murmur2.ts";
 
 /**
  * The serial numbers repeat after this many ids. An id repeats only if the same owner gets the same number, and

@@ -2,9 +2,9 @@
  * Requests to an OpenID Connect provider, from brokers and from the console. All functions throw an Error that says
  * what has failed.
  */
-import { isLoopbackHost } from "../address.js";
-import { isJsonObject } from "../is-json-object.js";
-import { MIB } from "../limits.js";
+import { isLoopbackHost } from "../address.ts";
+import { isJsonObject } from "../is-json-object.ts";
+import { MIB } from "../limits.ts";
 
 const DOCUMENT_BYTES_MAX = MIB;
 

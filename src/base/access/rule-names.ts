@@ -3,13 +3,13 @@
  * look like a pattern, and be none.
  */
 
-import { features, supports } from "../feature-level.js";
-import { limits } from "../limits.js";
-import { featureRefusal, requireFeature } from "../refusals.js";
-import { type AccessRule, isCoreResource, KAFKA_OPERATIONS, type Resource } from "./access.js";
-import { checkUserNameAtLevel, isDeviceName } from "./access-names.js";
-import { filterProblem, isShared, levelsProblem } from "./level-filters.js";
-import { hasConditions } from "./principals.js";
+import { features, supports } from "../feature-level.ts";
+import { limits } from "../limits.ts";
+import { featureRefusal, requireFeature } from "../refusals.ts";
+import { type AccessRule, isCoreResource, KAFKA_OPERATIONS, type Resource } from "./access.ts";
+import { checkUserNameAtLevel, isDeviceName } from "./access-names.ts";
+import { filterProblem, isShared, levelsProblem } from "./level-filters.ts";
+import { hasConditions } from "./principals.ts";
 
 const TOPIC = /^[A-Za-z0-9._-]*$/;
 /** Kafka's group ids and transactional ids are any text. Control characters separate the fields of a rule's key. */

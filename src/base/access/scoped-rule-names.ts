@@ -2,8 +2,8 @@
  * A rule names an exchange or a queue as `VHOST:NAME`, such as `/:orders` or `shop:*`. General calls on the topic or
  * group of a queue obey these rules too.
  */
-import type { ScopedName } from "../queues/served-queue.js";
-import type { Operation, Permission } from "./access.js";
+import type { ScopedName } from "../queues/served-queue.ts";
+import type { Operation, Permission } from "./access.ts";
 
 /**
  * A `*` would make a name a prefix, and rules cannot contain control characters or lone surrogates, which stand for

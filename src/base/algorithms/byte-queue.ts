@@ -1,4 +1,4 @@
-import { Fifo } from "./fifo.js";
+import { Fifo } from "./fifo.ts";
 
 /** A queue of bytes, which are not copied before they are taken. */
 export class ByteQueue {

@@ -2,7 +2,7 @@
  * Reads and writes little-endian 64-bit integers as two halves, because a `BigInt` for each integer is measurably
  * slower.
  */
-import { assertSafeInteger } from "../assert.js";
+import { assertSafeInteger } from "../assert.ts";
 
 const TWO_32 = 2 ** 32;
 

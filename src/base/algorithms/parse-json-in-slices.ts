@@ -1,4 +1,4 @@
-import type { Sliced } from "../scheduler/sliced.js";
+import type { Sliced } from "../scheduler/sliced.ts";
 
 /** One step scans or parses about this many bytes, unless a single string is longer. */
 const STEP_BYTES = 16_384;

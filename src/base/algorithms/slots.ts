@@ -1,4 +1,4 @@
-import { Fifo } from "./fifo.js";
+import { Fifo } from "./fifo.ts";
 
 /**
  * Limits the number of tasks that run concurrently, or their size. Waiting tasks get their slots in the order in which

@@ -1,4 +1,4 @@
-import { placeOf } from "./sorted-names.js";
+import { placeOf } from "./sorted-names.ts";
 
 interface Named {
   readonly name: string;

@@ -1,4 +1,4 @@
-import { NO_FLOAT64S, NO_INT32S } from "../empty-arrays.js";
+import { NO_FLOAT64S, NO_INT32S } from "../empty-arrays.ts";
 
 const CAPACITY_MIN = 16;
 

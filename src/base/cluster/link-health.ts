@@ -1,4 +1,4 @@
-import { connectivityOf, countByBroker, type Links } from "./broken-links.js";
+import { connectivityOf, countByBroker, type Links } from "./broken-links.ts";
 
 /**
  * How well a broker reaches the other brokers that run. The position in this list, counted from 1, is the number in

@@ -1,5 +1,5 @@
 /** The addresses of a broker's listeners, and their form in messages and in the stored metadata. */
-import { features } from "../feature-level.js";
+import { features } from "../feature-level.ts";
 
 /** The `host:port` at which clients reach each listener of a broker, by the name of its protocol. */
 export type AddressByProtocol = Readonly<Record<string, string>>;

@@ -1,6 +1,6 @@
 /** The connections of clients, as brokers, the client and the console describe them. */
-import type { CredentialKind } from "../access/access.js";
-import type { DisplayName } from "../topics/display-name.js";
+import type { CredentialKind } from "../access/access.ts";
+import type { DisplayName } from "../topics/display-name.ts";
 
 /** A topic that a connection reads, or a group in which it takes part. */
 export interface ConnectionSubscription {

@@ -1,5 +1,5 @@
-import { QuireError } from "../errors.js";
-import { shown } from "../shown.js";
+import { QuireError } from "../errors.ts";
+import { shown } from "../shown.ts";
 
 export interface ConnectionId {
   readonly nodeId: number;

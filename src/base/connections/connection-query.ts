@@ -5,8 +5,8 @@ import type {
   ConnectionRates,
   ConnectionSelection,
   ConnectionSubscription,
-} from "./connection-description.js";
-import { parseConnectionId } from "./connection-id.js";
+} from "./connection-description.ts";
+import { parseConnectionId } from "./connection-id.ts";
 
 /** The place of a connection in a sorted list. It stays valid when the connection closes. */
 export interface ConnectionPlace {

@@ -1,5 +1,5 @@
-import type { TrafficLog } from "../traffic/traffic-log.js";
-import type { ConnectionSubscription } from "./connection-description.js";
+import type { TrafficLog } from "../traffic/traffic-log.ts";
+import type { ConnectionSubscription } from "./connection-description.ts";
 
 /**
  * Notes what a connection reads, for the list of connections. Note a subscription only after its names and permissions

@@ -1,10 +1,10 @@
-import { unreachable } from "../assert.js";
-import { compareAt, equalsAt } from "./bytes.js";
-import { DEFAULT_SEPARATOR, type Filter, refuseText } from "./filter.js";
-import { KeyPattern } from "./key-pattern.js";
-import { LikePattern } from "./like-pattern.js";
-import { type Condition, type Operator, parseCondition, type Value } from "./parse-condition.js";
-import { ABSENT, type HeaderValue, RecordFields } from "./record-fields.js";
+import { unreachable } from "../assert.ts";
+import { compareAt, equalsAt } from "./bytes.ts";
+import { DEFAULT_SEPARATOR, type Filter, refuseText } from "./filter.ts";
+import { KeyPattern } from "./key-pattern.ts";
+import { LikePattern } from "./like-pattern.ts";
+import { type Condition, type Operator, parseCondition, type Value } from "./parse-condition.ts";
+import { ABSENT, type HeaderValue, RecordFields } from "./record-fields.ts";
 
 /** A compiled filter. It keeps nothing of a record, so readers can share it. */
 export interface RecordMatcher {

@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
-import { unreachable } from "../assert.js";
-import { ANY_CHARACTER, ANY_TEXT } from "./like-pattern.js";
-import type { Condition, Value } from "./parse-condition.js";
+import { unreachable } from "../assert.ts";
+import { ANY_CHARACTER, ANY_TEXT } from "./like-pattern.ts";
+import type { Condition, Value } from "./parse-condition.ts";
 
 type Comparison = Extract<Condition, { kind: "compare" }>;
 

@@ -1,5 +1,5 @@
-import { shown } from "../shown.js";
-import { type FilterText, refuseText } from "./filter.js";
+import { shown } from "../shown.ts";
+import { type FilterText, refuseText } from "./filter.ts";
 
 export interface Token {
   /** A `sign` is an operator, a parenthesis, a comma, or a keyword in capitals. */

@@ -1,5 +1,5 @@
-import { QuireError } from "../errors.js";
-import { shown } from "../shown.js";
+import { QuireError } from "../errors.ts";
+import { shown } from "../shown.ts";
 
 /**
  * Selects records on the broker. If both `key` and `where` are set, a record must match both. docs/build/filters.md

@@ -1,6 +1,6 @@
-import { filterLimits } from "../limits.js";
-import { equalsAt } from "./bytes.js";
-import { checkText, type FilterText, refuseText } from "./filter.js";
+import { filterLimits } from "../limits.ts";
+import { equalsAt } from "./bytes.ts";
+import { checkText, type FilterText, refuseText } from "./filter.ts";
 
 type Level = "one" | "many" | Uint8Array;
 

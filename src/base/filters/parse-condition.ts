@@ -6,11 +6,11 @@
  *     factor    = NOT factor | "(" or ")" | name predicate
  *     predicate = operator value | IS [NOT] NULL | [NOT] (BETWEEN value AND value | IN "(" value { "," value } ")" | LIKE text [ESCAPE text])
  */
-import { filterLimits } from "../limits.js";
-import { shown } from "../shown.js";
-import { conditionTokens, type Token } from "./condition-tokens.js";
-import { checkText, type FilterText, refuseText } from "./filter.js";
-import { ANY_CHARACTER, ANY_TEXT } from "./like-pattern.js";
+import { filterLimits } from "../limits.ts";
+import { shown } from "../shown.ts";
+import { conditionTokens, type Token } from "./condition-tokens.ts";
+import { checkText, type FilterText, refuseText } from "./filter.ts";
+import { ANY_CHARACTER, ANY_TEXT } from "./like-pattern.ts";
 
 /** Text is in UTF-8. */
 export type Value = Uint8Array | number | boolean;

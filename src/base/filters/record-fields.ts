@@ -1,5 +1,5 @@
-import { equalsAt } from "./bytes.js";
-import { matchAt, NUMBER } from "./condition-tokens.js";
+import { equalsAt } from "./bytes.ts";
+import { matchAt, NUMBER } from "./condition-tokens.ts";
 
 /** The position of a key or header that is absent or null. */
 export const ABSENT = -1;

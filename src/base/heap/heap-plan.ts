@@ -1,5 +1,5 @@
 /** Decides the sizes of a broker's heap from the memory that the broker has. */
-import { MIB } from "../limits.js";
+import { MIB } from "../limits.ts";
 
 /** A broker with less memory is sized as if it had this much, because a smaller heap would only make it crash. */
 const MEMORY_MIB_MIN = 256;

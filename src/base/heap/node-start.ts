@@ -1,6 +1,6 @@
 /** The flags and variables of a broker that Node reads only when it starts. Those that the user has set win. */
 import { availableParallelism, totalmem } from "node:os";
-import { type HeapPlan, type MemoryFacts, V8_THREADS_MAX } from "./heap-plan.js";
+import { type HeapPlan, type MemoryFacts, V8_THREADS_MAX } from "./heap-plan.ts";
 
 /** Lets many partitions write and sync at the same time. libuv's default is 4. */
 const THREAD_POOL_SIZE = "16";

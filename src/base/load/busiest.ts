@@ -1,5 +1,5 @@
 /** Ranks the sources of load. */
-import type { LoadSource } from "./load-source.js";
+import type { LoadSource } from "./load-source.ts";
 
 /** The number of users, and of connections, that a broker or a cluster reports. */
 export const SOURCES_MAX = 20;

@@ -1,5 +1,5 @@
-import type { Metrics } from "../ports.js";
-import type { MetricTable } from "./metrics.js";
+import type { Metrics } from "../ports.ts";
+import type { MetricTable } from "./metrics.ts";
 
 /**
  * Returns the same port, typed with the names and labels of a protocol's table. The table must be listed in

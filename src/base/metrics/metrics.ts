@@ -1,6 +1,6 @@
-import { loadMetrics } from "./load-metrics.js";
-import { tierMetrics } from "./tier-metrics.js";
-import { topicMetrics } from "./topic-metrics.js";
+import { loadMetrics } from "./load-metrics.ts";
+import { tierMetrics } from "./tier-metrics.ts";
+import { topicMetrics } from "./topic-metrics.ts";
 
 export interface Metric {
   readonly type: "counter" | "gauge" | "histogram";

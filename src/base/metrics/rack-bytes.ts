@@ -1,4 +1,4 @@
-import type { Counter, Metrics } from "../ports.js";
+import type { Counter, Metrics } from "../ports.ts";
 
 /** Counts the bytes of one kind of traffic, by whether they cross racks. A series begins with its first bytes. */
 export class RackBytes {

@@ -1,5 +1,5 @@
-import { type Sliced, scan } from "../scheduler/sliced.js";
-import { sortSliced } from "../scheduler/sort-sliced.js";
+import { type Sliced, scan } from "../scheduler/sliced.ts";
+import { sortSliced } from "../scheduler/sort-sliced.ts";
 
 /** Reports series in slices, those with the highest ranks first, because a metric with too many keeps the first. */
 export function* reportLargestFirst<Item>(

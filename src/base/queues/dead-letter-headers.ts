@@ -1,4 +1,4 @@
-import { limits } from "../limits.js";
+import { limits } from "../limits.ts";
 
 export const DEAD_LETTER_HEADER = "quire-dead-letter-";
 

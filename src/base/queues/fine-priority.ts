@@ -5,9 +5,9 @@
  * It counts downwards so that a job without one, such as a job from before feature level 10, is not overtaken by a
  * later job of its priority.
  */
-import { features, supports } from "../feature-level.js";
-import type { NodeId } from "../ids.js";
-import { metadataNotRead } from "../refusals.js";
+import { features, supports } from "../feature-level.ts";
+import type { NodeId } from "../ids.ts";
+import { metadataNotRead } from "../refusals.ts";
 
 export const DEMOTION_MAX = 31;
 

@@ -1,7 +1,7 @@
 /** The job option that makes a record part of a flow. `FlowLink` in the protocol describes its fields. */
-import { QuireError } from "../errors.js";
-import { KIB, limits, MIB } from "../limits.js";
-import { checkQueueGroupName, checkTopicName } from "../names.js";
+import { QuireError } from "../errors.ts";
+import { KIB, limits, MIB } from "../limits.ts";
+import { checkQueueGroupName, checkTopicName } from "../names.ts";
 
 /** What the failure of a child does to its parent. The position of each name is its number in the protocol. */
 export const ON_FAILURE = ["fail", "skip", "hold", "ignore"] as const;

@@ -3,12 +3,12 @@
  * readers.
  */
 
-import { QuireError } from "../errors.js";
-import { limits, queueLimits } from "../limits.js";
-import { shown } from "../shown.js";
-import { DEMOTION_MAX } from "./fine-priority.js";
-import { checkFlowLink, type FlowLink, flowLinkBytes } from "./flow-link.js";
-import { QUEUE_NUMBERS } from "./queue-setting-rows.js";
+import { QuireError } from "../errors.ts";
+import { limits, queueLimits } from "../limits.ts";
+import { shown } from "../shown.ts";
+import { DEMOTION_MAX } from "./fine-priority.ts";
+import { checkFlowLink, type FlowLink, flowLinkBytes } from "./flow-link.ts";
+import { QUEUE_NUMBERS } from "./queue-setting-rows.ts";
 
 /** The numbers of `JobIdMode` in the protocol. */
 export const IdMode = { window: 0, unique: 1, replace: 2, recall: 3 } as const;

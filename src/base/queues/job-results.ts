@@ -1,6 +1,6 @@
 /** The limits of what jobs leave behind: results, stack traces and the list of finished jobs. */
-import { KIB, MIB } from "../limits.js";
-import { PackedResults } from "./packed-results.js";
+import { KIB, MIB } from "../limits.ts";
+import { PackedResults } from "./packed-results.ts";
 
 export const resultLimits = {
   resultBytes: 64 * KIB,

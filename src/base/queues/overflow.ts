@@ -6,7 +6,7 @@
  * Flags in the record index would save the round trip. But a new leader would have to repeat the verdict, other
  * protocols could not report it, and refused messages would fill the log.
  */
-import { QuireError } from "../errors.js";
+import { QuireError } from "../errors.ts";
 
 /** Further ranges are named when the rest of the batch is sent again. */
 const RANGES_MAX = 64;

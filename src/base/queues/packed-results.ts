@@ -1,5 +1,5 @@
 /** The results of a settlement as bytes. A buffer or base64 for each would cost a call into Node at every hop. */
-import type { EncodedResults } from "./job-results.js";
+import type { EncodedResults } from "./job-results.ts";
 
 /** Up to this size, a loop copies faster than a call into V8. */
 const LOOPED_BYTES_MAX = 256;

@@ -3,10 +3,10 @@
  * cluster files and the manual derive from it. The types `QueueSettings` and `QueueOptions` are written by hand, and a
  * filter has code of its own.
  */
-import { features } from "../feature-level.js";
-import { KIB, MIB, queueLimits } from "../limits.js";
-import { isNumeric, namedRows, type SettingRow } from "../settings/setting-row.js";
-import { resultLimits } from "./job-results.js";
+import { features } from "../feature-level.ts";
+import { KIB, MIB, queueLimits } from "../limits.ts";
+import { isNumeric, namedRows, type SettingRow } from "../settings/setting-row.ts";
+import { resultLimits } from "./job-results.ts";
 
 /** The field in the console's form. */
 export interface SettingField {

@@ -1,14 +1,14 @@
 /** The settings of a queue group. `queue-setting-rows.ts` and `QueueSettings` in queue.proto describe each of them. */
 
-import { QuireError } from "../errors.js";
-import { supports } from "../feature-level.js";
-import type { Filter } from "../filters/filter.js";
-import { limits } from "../limits.js";
-import { checkTopicName } from "../names.js";
-import { featureRefusal } from "../refusals.js";
-import { snakeCase } from "../settings/setting-row.js";
-import type { Abandoning } from "./abandonment-rules.js";
-import { QUEUE_NUMBERS, queueSettingRows } from "./queue-setting-rows.js";
+import { QuireError } from "../errors.ts";
+import { supports } from "../feature-level.ts";
+import type { Filter } from "../filters/filter.ts";
+import { limits } from "../limits.ts";
+import { checkTopicName } from "../names.ts";
+import { featureRefusal } from "../refusals.ts";
+import { snakeCase } from "../settings/setting-row.ts";
+import type { Abandoning } from "./abandonment-rules.ts";
+import { QUEUE_NUMBERS, queueSettingRows } from "./queue-setting-rows.ts";
 
 export interface QueueSettings extends Abandoning {
   readonly orderByKey: boolean;

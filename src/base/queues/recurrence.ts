@@ -1,7 +1,7 @@
 /** The times at which a schedule appends its record. The library croner reads cron expressions. */
 import { Cron, CronDate, CronPattern } from "croner";
-import { QuireError } from "../errors.js";
-import { queueLimits } from "../limits.js";
+import { QuireError } from "../errors.ts";
+import { queueLimits } from "../limits.ts";
 
 /** Either `cron` or `everyMs` is set. */
 export interface Recurrence {

@@ -2,12 +2,12 @@
  * The general calls that would break a served queue through its topic or its group. They are refused for every user.
  */
 
-import { QuireError } from "../errors.js";
-import { isSameFilter, normalFilter } from "../filters/filter.js";
-import { lastOperand, looksLikeOption, optionWords, shellWord } from "../text/shell-word.js";
-import { abandonsSooner } from "./abandonment-rules.js";
-import type { QueueSettings } from "./queue-settings.js";
-import { describeQueue, type ScopedName, type ServedQueue } from "./served-queue.js";
+import { QuireError } from "../errors.ts";
+import { isSameFilter, normalFilter } from "../filters/filter.ts";
+import { lastOperand, looksLikeOption, optionWords, shellWord } from "../text/shell-word.ts";
+import { abandonsSooner } from "./abandonment-rules.ts";
+import type { QueueSettings } from "./queue-settings.ts";
+import { describeQueue, type ScopedName, type ServedQueue } from "./served-queue.ts";
 
 interface TopicShape {
   readonly partitions?: number | undefined;

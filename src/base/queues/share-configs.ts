@@ -1,6 +1,6 @@
 /** Kafka's names and bounds for the settings of a share group. */
-import { queueLimits } from "../limits.js";
-import { SHARE_DEFAULTS, type ShareSettings, startAgeMs } from "./share-settings.js";
+import { queueLimits } from "../limits.ts";
+import { SHARE_DEFAULTS, type ShareSettings, startAgeMs } from "./share-settings.ts";
 
 interface ShareConfig {
   readonly name: string;

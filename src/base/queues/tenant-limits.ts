@@ -1,4 +1,4 @@
-import { QUEUE_NUMBERS } from "./queue-setting-rows.js";
+import { QUEUE_NUMBERS } from "./queue-setting-rows.ts";
 
 /** The limits that each tenant of a queue group has. 0 means no limit. */
 export interface TenantLimits {

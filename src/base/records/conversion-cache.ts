@@ -1,4 +1,4 @@
-import type { Frame } from "./frame.js";
+import type { Frame } from "./frame.ts";
 
 /** The approximate memory of an entry without its content. */
 const ENTRY_BYTES = 300;

@@ -1,5 +1,5 @@
 /** The terms of copies that keep their offsets, which brokers and the client share. copy.proto describes the fields. */
-import { MIB } from "../limits.js";
+import { MIB } from "../limits.ts";
 
 /** The origin of a restored partition begins with this text. The first origin of a mirror is the id of a topic. */
 export const RESTORE_ORIGIN_PREFIX = "restore-";

@@ -53,15 +53,15 @@
  * checksum of the body again.
  */
 
-import { crc32 } from "../algorithms/crc32.js";
-import { readInt64 } from "../algorithms/int64.js";
-import { assert, assertSafeInteger } from "../assert.js";
-import { QuireError } from "../errors.js";
-import { logIndex, offset, term } from "../ids.js";
-import { limits } from "../limits.js";
-import { EntryKind, type EntryKindCode } from "./entry-kind.js";
-import { BodyFormat, type BodyFormatCode, bodyFormatOf, type Frame, type FrameVersion } from "./frame.js";
-import type { CompressionCode, RecordBatchHeader } from "./record-batch.js";
+import { crc32 } from "../algorithms/crc32.ts";
+import { readInt64 } from "../algorithms/int64.ts";
+import { assert, assertSafeInteger } from "../assert.ts";
+import { QuireError } from "../errors.ts";
+import { logIndex, offset, term } from "../ids.ts";
+import { limits } from "../limits.ts";
+import { EntryKind, type EntryKindCode } from "./entry-kind.ts";
+import { BodyFormat, type BodyFormatCode, bodyFormatOf, type Frame, type FrameVersion } from "./frame.ts";
+import type { CompressionCode, RecordBatchHeader } from "./record-batch.ts";
 
 const VERSION_1_HEADER_BYTES = 100;
 /** The size of the longest header, which is that of version 2. */

@@ -1,7 +1,7 @@
-import type { LogIndex, Offset, Term } from "../ids.js";
-import { EntryKind, type EntryKindCode } from "./entry-kind.js";
-import { KafkaCompression, kafkaCompressionOf } from "./kafka-batch.js";
-import { Compression, type RecordBatchHeader, type RecordIndex } from "./record-batch.js";
+import type { LogIndex, Offset, Term } from "../ids.ts";
+import { EntryKind, type EntryKindCode } from "./entry-kind.ts";
+import { KafkaCompression, kafkaCompressionOf } from "./kafka-batch.ts";
+import { Compression, type RecordBatchHeader, type RecordIndex } from "./record-batch.ts";
 
 /**
  * The version of a frame's layout. Leaders write version 2 from feature level 2 on, because brokers of release 0.1.0

@@ -1,4 +1,4 @@
-import { crc32 } from "../algorithms/crc32.js";
+import { crc32 } from "../algorithms/crc32.ts";
 
 /** The compression of a batch's body. The numbers are used on the network and on disk. */
 export const Compression = { none: 0, gzip: 1, lz4: 2, zstd: 3 } as const;

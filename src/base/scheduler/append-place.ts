@@ -1,5 +1,5 @@
-import type { EndAppend } from "./append-window.js";
-import type { ClientLane } from "./client-lane.js";
+import type { EndAppend } from "./append-window.ts";
+import type { ClientLane } from "./client-lane.ts";
 
 /** Further lanes wait with these, because one turn serves all writers of the partition. */
 const LANES_MAX = 16;

@@ -1,5 +1,5 @@
-import type { Clock } from "../ports.js";
-import { type Admission, type AdmissionSource, type WindowSize, WorkWindow } from "./work-window.js";
+import type { Clock } from "../ports.ts";
+import { type Admission, type AdmissionSource, type WindowSize, WorkWindow } from "./work-window.ts";
 
 /** A broker with at most this many busy partitions never waits. An append among so few is quiet. */
 const APPENDS_MIN = 16;

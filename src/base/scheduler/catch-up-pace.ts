@@ -1,7 +1,7 @@
-import { Fifo } from "../algorithms/fifo.js";
-import type { Clock, Timer } from "../ports.js";
-import type { BackgroundLane } from "./scheduler.js";
-import { YieldingRate } from "./yielding-rate.js";
+import { Fifo } from "../algorithms/fifo.ts";
+import type { Clock, Timer } from "../ports.ts";
+import type { BackgroundLane } from "./scheduler.ts";
+import { YieldingRate } from "./yielding-rate.ts";
 
 /** The longest wait before the rate is read again, so that a raised throttle takes effect soon. */
 const WAIT_MS_MAX = 500;

@@ -1,8 +1,8 @@
-import type { Account } from "./account.js";
-import type { AppendWindow, EndAppend } from "./append-window.js";
-import { type Lane, type LaneParts, ScheduledLane } from "./lane.js";
-import { Share } from "./share.js";
-import type { Admission, AdmissionSource } from "./work-window.js";
+import type { Account } from "./account.ts";
+import type { AppendWindow, EndAppend } from "./append-window.ts";
+import { type Lane, type LaneParts, ScheduledLane } from "./lane.ts";
+import { Share } from "./share.ts";
+import type { Admission, AdmissionSource } from "./work-window.ts";
 
 /** The lane of a connection. */
 export interface ClientLane extends Lane {

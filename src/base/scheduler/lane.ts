@@ -1,8 +1,8 @@
-import type { Clock } from "../ports.js";
-import type { Account } from "./account.js";
-import type { Share } from "./share.js";
-import type { Step, StepSource, Turns } from "./turns.js";
-import type { Admission, AdmissionSource, WorkWindow } from "./work-window.js";
+import type { Clock } from "../ports.ts";
+import type { Account } from "./account.ts";
+import type { Share } from "./share.ts";
+import type { Step, StepSource, Turns } from "./turns.ts";
+import type { Admission, AdmissionSource, WorkWindow } from "./work-window.ts";
 
 /** One source of work: a connection, a kind of background work, or replication. */
 export interface Lane {

@@ -1,7 +1,7 @@
 /** Operations on lists that may be too long for one turn of the event loop. */
-import type { Lane } from "./lane.js";
-import { filterSliced, runSliced } from "./sliced.js";
-import { sortSliced } from "./sort-sliced.js";
+import type { Lane } from "./lane.ts";
+import { filterSliced, runSliced } from "./sliced.ts";
+import { sortSliced } from "./sort-sliced.ts";
 
 type Visitor = Pick<Lane, "each">;
 

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../ports.js";
+import type { Clock, Timer } from "../ports.ts";
 
 export interface RoundsOptions<Member> {
   /** Lets a member begin its work. The member calls `enter` if the round should wait for that work. */

@@ -1,15 +1,15 @@
-import type { Clock } from "../ports.js";
-import { Account, type Load } from "./account.js";
-import { AppendWindow } from "./append-window.js";
-import type { BackgroundKind } from "./background-kinds.js";
-import { type ClientLane, ConnectionLane, type UserParts } from "./client-lane.js";
-import { type Lane, type LaneParts, ScheduledLane } from "./lane.js";
-import { Share } from "./share.js";
-import { SLICE_MS, type Step, Turns } from "./turns.js";
-import { type Admission, type WindowSize, WorkWindow } from "./work-window.js";
+import type { Clock } from "../ports.ts";
+import { Account, type Load } from "./account.ts";
+import { AppendWindow } from "./append-window.ts";
+import type { BackgroundKind } from "./background-kinds.ts";
+import { type ClientLane, ConnectionLane, type UserParts } from "./client-lane.ts";
+import { type Lane, type LaneParts, ScheduledLane } from "./lane.ts";
+import { Share } from "./share.ts";
+import { SLICE_MS, type Step, Turns } from "./turns.ts";
+import { type Admission, type WindowSize, WorkWindow } from "./work-window.ts";
 
-export type { ClientLane } from "./client-lane.js";
-export type { Lane } from "./lane.js";
+export type { ClientLane } from "./client-lane.ts";
+export type { Lane } from "./lane.ts";
 
 /** The shares of the event loop while all three kinds of work wait. */
 const REPLICATION_WEIGHT = 32;

@@ -1,6 +1,6 @@
-import { Fifo } from "../algorithms/fifo.js";
-import { IndexedHeap } from "../algorithms/indexed-heap.js";
-import { assert } from "../assert.js";
+import { Fifo } from "../algorithms/fifo.ts";
+import { IndexedHeap } from "../algorithms/indexed-heap.ts";
+import { assert } from "../assert.ts";
 
 const isServedLess = <Item>(a: Share<Item>, b: Share<Item>): boolean =>
   a.served < b.served || (a.served === b.served && a.arrival < b.arrival);

@@ -1,4 +1,4 @@
-import type { Lane } from "./lane.js";
+import type { Lane } from "./lane.ts";
 
 /** A long computation that yields after short steps, so that `runSliced` can let other work run in between. */
 export type Sliced<T> = Generator<void, T, void>;

@@ -1,4 +1,4 @@
-import type { Sliced } from "./sliced.js";
+import type { Sliced } from "./sliced.ts";
 
 const ITEMS_PER_YIELD = 256;
 

@@ -1,6 +1,6 @@
-import type { Clock } from "../ports.js";
-import type { Account } from "./account.js";
-import { Share } from "./share.js";
+import type { Clock } from "../ports.ts";
+import type { Account } from "./account.ts";
+import { Share } from "./share.ts";
 
 /** The time after which steps wait for the next turn of the event loop. */
 export const SLICE_MS = 3;

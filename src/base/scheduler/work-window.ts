@@ -1,5 +1,5 @@
-import type { Clock, Timer } from "../ports.js";
-import { Share } from "./share.js";
+import type { Clock, Timer } from "../ports.ts";
+import { Share } from "./share.ts";
 
 export interface Admission {
   readonly source: AdmissionSource;

@@ -1,5 +1,5 @@
-import { assert } from "../assert.js";
-import type { Clock } from "../ports.js";
+import { assert } from "../assert.ts";
+import type { Clock } from "../ports.ts";
 
 /** The minimum time between two adjustments of the rate. */
 const PERIOD_MS = 100;

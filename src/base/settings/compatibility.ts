@@ -2,7 +2,7 @@
  * The setting `compatibility` names a release, such as `0.3`, whose defaults are in effect. A setting whose default
  * has changed declares its former one with `formerly`. server/config/README.md says where the value comes from.
  */
-import type { Setting } from "./kinds.js";
+import type { Setting } from "./kinds.ts";
 
 /** The releases that the setting can name, oldest first, each with the feature level at which it founds a cluster. */
 const RELEASE_LEVELS = { "0.3": 9, "0.4": 10, "0.5": 11 } as const;

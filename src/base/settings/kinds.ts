@@ -1,13 +1,13 @@
 /** The kinds of settings. Each kind parses values from text, JSON and YAML, checks their bounds and formats them. */
 
-import { isPlainName } from "../access/access-names.js";
-import { addressProblem } from "../address.js";
-import { limits } from "../limits.js";
-import { shown } from "../shown.js";
-import { formatBytes, formatDuration } from "../text/exact-units.js";
-import { durationAmbiguity, lenient, numberAmbiguity } from "../text/parse-units.js";
-import { describeBounds, isWithin, type NumberBounds } from "../topics/number-bounds.js";
-import type { FormerDefault } from "./compatibility.js";
+import { isPlainName } from "../access/access-names.ts";
+import { addressProblem } from "../address.ts";
+import { limits } from "../limits.ts";
+import { shown } from "../shown.ts";
+import { formatBytes, formatDuration } from "../text/exact-units.ts";
+import { durationAmbiguity, lenient, numberAmbiguity } from "../text/parse-units.ts";
+import { describeBounds, isWithin, type NumberBounds } from "../topics/number-bounds.ts";
+import type { FormerDefault } from "./compatibility.ts";
 
 /** Describes a setting and parses its values. `T` is the type of a parsed value. */
 export interface Setting<T> {

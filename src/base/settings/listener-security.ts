@@ -1,5 +1,5 @@
 /** The settings of a listener whose TLS and login may differ from those of the broker's other ports. */
-import { choice, type Setting, text } from "./kinds.js";
+import { choice, type Setting, text } from "./kinds.ts";
 
 /** Kafka's name for the user of clients without a login. */
 export const ANONYMOUS_USER = "ANONYMOUS";

@@ -1,8 +1,8 @@
 /**
  * How a protocol declares its listener and its settings. server/config/README.md says what follows from a declaration.
  */
-import { assert } from "../assert.js";
-import type { Setting } from "./kinds.js";
+import { assert } from "../assert.ts";
+import type { Setting } from "./kinds.ts";
 
 /** A protocol that a broker can serve beside gRPC, on a port of its own. */
 export interface ListenerRow {

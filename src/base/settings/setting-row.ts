@@ -1,6 +1,6 @@
 /** The parts that the tables of topic settings and of queue settings share. */
-import type { Feature } from "../feature-level.js";
-import type { NumberBounds } from "../topics/number-bounds.js";
+import type { Feature } from "../feature-level.ts";
+import type { NumberBounds } from "../topics/number-bounds.ts";
 
 export type NumberKind = "count" | "duration" | "size";
 

@@ -1,5 +1,5 @@
-import { printable } from "./fit-text.js";
-import { formatCount, plural } from "./format.js";
+import { printable } from "./fit-text.ts";
+import { formatCount, plural } from "./format.ts";
 
 const NAMED_MAX = 5;
 

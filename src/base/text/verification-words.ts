@@ -1,6 +1,6 @@
 /** Describes the verification of a broker's stored data, for the command line and the console. */
-import type { VerificationStatus } from "../cluster/verification-status.js";
-import { formatDuration } from "./format.js";
+import type { VerificationStatus } from "../cluster/verification-status.ts";
+import { formatDuration } from "./format.ts";
 
 export function lastCycleText({ last, overdue }: VerificationStatus, nowMs: number): string {
   const ended = last === undefined ? "never" : `${formatDuration(Math.max(1_000, nowMs - last.endedMs))} ago`;

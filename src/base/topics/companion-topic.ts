@@ -4,8 +4,8 @@
  * and mirrored with the target. Only its name links the two, so the link survives every kind of copy.
  */
 
-import { matcher } from "../algorithms/matcher.js";
-import { QuireError } from "../errors.js";
+import { matcher } from "../algorithms/matcher.ts";
+import { QuireError } from "../errors.ts";
 
 export const COMPANION_SUFFIX = ".quire-delayed";
 

@@ -1,4 +1,4 @@
-import { spread } from "../algorithms/spread.js";
+import { spread } from "../algorithms/spread.ts";
 
 /**
  * The internal topic whose partitions coordinate transactions. It has no records. Its name is not valid for other

@@ -1,4 +1,4 @@
-import type { Growth } from "./growth.js";
+import type { Growth } from "./growth.ts";
 
 const PARTITIONS_NAMED = 5;
 

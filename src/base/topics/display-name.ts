@@ -1,5 +1,5 @@
 /** The names under which people see topics and queue groups that Quire or a protocol has named for them. */
-import type { ScopedName } from "../queues/served-queue.js";
+import type { ScopedName } from "../queues/served-queue.ts";
 
 /**
  * What a topic or a queue group is to its users, if its own name does not say so. It is meant for people: calls take

@@ -1,5 +1,5 @@
-import { formatDuration } from "../text/exact-units.js";
-import type { CompactionSettings } from "./cleanup.js";
+import { formatDuration } from "../text/exact-units.ts";
+import type { CompactionSettings } from "./cleanup.ts";
 
 /** Describes in sentences which records compaction keeps, for the command line and the console. */
 export function explainCompaction({ compactionLagMs, tombstoneRetentionMs }: CompactionSettings): string {

@@ -1,6 +1,6 @@
-import { formatDuration } from "../text/exact-units.js";
-import { checkQuorum, type QuorumSettings } from "./quorum-settings.js";
-import { type Flush, type Tolerance, tolerance } from "./tolerance.js";
+import { formatDuration } from "../text/exact-units.ts";
+import { checkQuorum, type QuorumSettings } from "./quorum-settings.ts";
+import { type Flush, type Tolerance, tolerance } from "./tolerance.ts";
 
 export interface DurabilitySettings {
   readonly quorum: QuorumSettings;

@@ -1,4 +1,4 @@
-import type { GrownTopic } from "./growth.js";
+import type { GrownTopic } from "./growth.ts";
 
 /** A change of a copy's partitions. With `fences`, the copy must have the records of each parent up to its fence. */
 export interface GrowthStep {

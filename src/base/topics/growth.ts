@@ -3,7 +3,7 @@
  * same, so all keys of a new partition (a child) come from one old partition (its parent). A fence divides the parent's
  * log: the records of moved keys before it are older than all records of the children.
  */
-import { partitionOfKey } from "../algorithms/murmur2.js";
+import { partitionOfKey } from "../algorithms/murmur2.ts";
 
 export interface Growth {
   /** The number of partitions before the growth. The parent of a child `c` is `c % from`. */

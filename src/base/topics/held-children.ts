@@ -1,4 +1,4 @@
-import { ancestorsOf, type GrownTopic } from "./growth.js";
+import { ancestorsOf, type GrownTopic } from "./growth.ts";
 
 /**
  * The partitions that a reader must not read yet. A child is held until the reader has passed the fence in each

@@ -1,6 +1,6 @@
-import { QuireError } from "../errors.js";
-import { KIB } from "../limits.js";
-import { shown } from "../shown.js";
+import { QuireError } from "../errors.ts";
+import { KIB } from "../limits.ts";
+import { shown } from "../shown.ts";
 
 /**
  * The configurations that Kafka clients have set for a topic, by name. They have no effect, and are kept only to be

@@ -2,7 +2,7 @@
  * The rules by which writers keep the order of a key across a growth. A writer divides the hash of a key by `routedBy`,
  * and sends this number with the batch. The fence of a parent refuses an outdated one.
  */
-import { type GrownTopic, growthInProgress } from "./growth.js";
+import { type GrownTopic, growthInProgress } from "./growth.ts";
 
 /** Returns the key, or else the job id, that chooses the partition of a record. */
 export const routingKeyOf = (record: {

@@ -1,6 +1,6 @@
 /** The arguments with which a command in advice names a topic or a queue group. */
-import { quotedWord, shellWord } from "../text/shell-word.js";
-import type { Displayed, DisplayName } from "./display-name.js";
+import { quotedWord, shellWord } from "../text/shell-word.ts";
+import type { Displayed, DisplayName } from "./display-name.ts";
 
 /** Such a name would be read as an option, would end the command in a sentence, or cannot be typed. */
 const UNFIT = /^-|^help$|[`\p{C}\p{Zl}\p{Zp}\ufffd]/u;

@@ -1,5 +1,5 @@
-import { formatCount } from "../text/format.js";
-import { ancestorsOf, type GrownTopic } from "./growth.js";
+import { formatCount } from "../text/format.ts";
+import { ancestorsOf, type GrownTopic } from "./growth.ts";
 
 /** The reason why a group does not get a partition yet, after partitions were added with `keepOrder`. */
 export interface PartitionWait {

@@ -1,5 +1,5 @@
-import { QuireError } from "../errors.js";
-import { limits } from "../limits.js";
+import { QuireError } from "../errors.ts";
+import { limits } from "../limits.ts";
 
 /**
  * The number of replicas in a set (N) and its quorum sizes. W replicas must have an entry on disk before it is

@@ -3,8 +3,8 @@
  * some are refused for every user. Sending stays, because clients register schemas that way. Deleting the whole topic
  * stays, because it is the only way to remove schemas.
  */
-import { QuireError } from "../errors.js";
-import { type RetentionSettings, shortensRetention } from "./cleanup.js";
+import { QuireError } from "../errors.ts";
+import { type RetentionSettings, shortensRetention } from "./cleanup.ts";
 
 export const SCHEMAS_TOPIC = "quire.schemas";
 

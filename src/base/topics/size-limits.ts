@@ -1,5 +1,5 @@
 /** The limits for the sizes of a topic's records and batches. Brokers and clients share them. */
-import { limits } from "../limits.js";
+import { limits } from "../limits.ts";
 
 export interface SizeLimits {
   readonly recordBytesMax: number;

@@ -4,8 +4,8 @@
  * the copies too. A source shows in the name or in a mark, because backups and mirrors keep both. Pure.
  */
 import { createHash } from "node:crypto";
-import { KIB } from "../limits.js";
-import type { KafkaConfigs } from "./kafka-configs.js";
+import { KIB } from "../limits.ts";
+import type { KafkaConfigs } from "./kafka-configs.ts";
 
 /** Each source has a key of its own, so that two brokers can add one at the same time. */
 const MARK_PREFIX = "quire.source.";

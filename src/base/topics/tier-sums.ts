@@ -1,5 +1,5 @@
 /** Sums of the statistics of tiered storage, for brokers, commands and the console. */
-import { sumOf } from "../algorithms/sum-of.js";
+import { sumOf } from "../algorithms/sum-of.ts";
 
 /** `TierStatistics` in statistics.proto describes the fields. */
 export type TierSizes = Readonly<Record<"storedBytes" | "objects" | "lagBytes" | "lagMs", number>>;

@@ -1,4 +1,4 @@
-import { QuireError } from "../errors.js";
+import { QuireError } from "../errors.ts";
 
 /** The settings of a topic for tiered storage. Each is absent unless it was set. From feature level 9 on. */
 export interface TieringSettings {

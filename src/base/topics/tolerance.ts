@@ -3,7 +3,7 @@
  * needs R, and a pre-vote needs max(W, R), because a new leader must also be able to commit. Only the number of failed
  * brokers matters, and whether the leader is one of them.
  */
-import type { QuorumSettings } from "./quorum-settings.js";
+import type { QuorumSettings } from "./quorum-settings.ts";
 
 export type Flush = "batch" | "interval";
 

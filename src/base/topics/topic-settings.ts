@@ -2,12 +2,12 @@
  * The table of the settings of a topic. Checks, messages, update masks, flags, the console's requests, cluster files,
  * copies and the manual derive from it. The types `TopicSettings` of the client and of the view are written by hand.
  */
-import { type Feature, features } from "../feature-level.js";
-import { KIB, limits, MIB } from "../limits.js";
-import { isNumeric, namedRows, type SettingFlag, type SettingRow } from "../settings/setting-row.js";
-import { CLEANUPS } from "./cleanup.js";
-import type { NumberBounds } from "./number-bounds.js";
-import { turnsTieringOn } from "./tiering.js";
+import { type Feature, features } from "../feature-level.ts";
+import { KIB, limits, MIB } from "../limits.ts";
+import { isNumeric, namedRows, type SettingFlag, type SettingRow } from "../settings/setting-row.ts";
+import { CLEANUPS } from "./cleanup.ts";
+import type { NumberBounds } from "./number-bounds.ts";
+import { turnsTieringOn } from "./tiering.ts";
 
 /** Any selection of settings, by name. */
 export type SomeSettings = Readonly<Partial<Record<TopicSettingName, unknown>>>;

@@ -1,4 +1,4 @@
-import type { ScopedName } from "../queues/served-queue.js";
+import type { ScopedName } from "../queues/served-queue.ts";
 
 /**
  * Counts the records of one client for each topic. Only the broker that has the client's connection has its log, so a

@@ -1,10 +1,10 @@
 /** The arguments and options that the commands for users, tokens, rules and quotas share. */
 import type { InferredOptionTypes } from "yargs";
-import { AMQP_RESOURCES, OPERATIONS } from "../../base/access/access.js";
-import { QuireError } from "../../base/errors.js";
-import { accessLimits } from "../../base/limits.js";
-import type { AccessRule, Quota } from "../../client/index.js";
-import { durationWithin } from "../options/job-options.js";
+import { AMQP_RESOURCES, OPERATIONS } from "../../base/access/access.ts";
+import { QuireError } from "../../base/errors.ts";
+import { accessLimits } from "../../base/limits.ts";
+import type { AccessRule, Quota } from "../../client/index.ts";
+import { durationWithin } from "../options/job-options.ts";
 
 export const userArgument = { user: { type: "string", demandOption: true, describe: "Name of the user" } } as const;
 

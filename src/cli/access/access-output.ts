@@ -1,8 +1,8 @@
 /** Users, tokens, rules and quotas as text. */
-import { formatBytes } from "../../base/text/exact-units.js";
-import { formatCount } from "../../base/text/format.js";
-import type { AccessRule, Quota, UserDescription } from "../../client/index.js";
-import { table } from "../output/print.js";
+import { formatBytes } from "../../base/text/exact-units.ts";
+import { formatCount } from "../../base/text/format.ts";
+import type { AccessRule, Quota, UserDescription } from "../../client/index.ts";
+import { table } from "../output/print.ts";
 
 const NONE = "–";
 

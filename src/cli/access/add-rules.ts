@@ -1,13 +1,13 @@
-import { isStoredName } from "../../base/access/access-names.js";
-import { QuireError } from "../../base/errors.js";
-import { printable } from "../../base/text/fit-text.js";
-import { shellWord } from "../../base/text/shell-word.js";
-import type { AccessRule, Quire } from "../../client/index.js";
-import { protocolRuleChecks } from "../../installed/commands.js";
-import { type ConnectionArgs, withQuire } from "../options/connection.js";
-import { plural, print, printJson, printMessage } from "../output/print.js";
-import { rulesTable } from "./access-output.js";
-import { changeRules } from "./change-rules.js";
+import { isStoredName } from "../../base/access/access-names.ts";
+import { QuireError } from "../../base/errors.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import { shellWord } from "../../base/text/shell-word.ts";
+import type { AccessRule, Quire } from "../../client/index.ts";
+import { protocolRuleChecks } from "../../installed/commands.ts";
+import { type ConnectionArgs, withQuire } from "../options/connection.ts";
+import { plural, print, printJson, printMessage } from "../output/print.ts";
+import { rulesTable } from "./access-output.ts";
+import { changeRules } from "./change-rules.ts";
 
 /** The work of `rule allow` and `rule deny`. */
 export async function addRules(

@@ -1,5 +1,5 @@
-import { QuireError } from "../../base/errors.js";
-import type { AccessRule, Quire } from "../../client/index.js";
+import { QuireError } from "../../base/errors.ts";
+import type { AccessRule, Quire } from "../../client/index.ts";
 
 /** Adds or removes rules. An error names the argument of the command instead of the field of the request. */
 export async function changeRules(quire: Quire, list: "add" | "remove", rules: readonly AccessRule[]) {

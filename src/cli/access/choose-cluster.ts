@@ -3,10 +3,10 @@
  * Flags come first, the profile last.
  */
 import { resolve } from "node:path";
-import { hasAddress, isTlsUrl, splitAddresses } from "../../base/broker-address.js";
-import { QuireError } from "../../base/errors.js";
-import type { ConnectOptions, SecurityOptions } from "../../client/index.js";
-import type { Profile, ProfileSettings } from "./profile.js";
+import { hasAddress, isTlsUrl, splitAddresses } from "../../base/broker-address.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { ConnectOptions, SecurityOptions } from "../../client/index.ts";
+import type { Profile, ProfileSettings } from "./profile.ts";
 
 /** The default addresses: those of the brokers that `quire dev` starts. */
 export const DEV_ADDRESSES: readonly string[] = ["127.0.0.1:9701", "127.0.0.1:9702", "127.0.0.1:9703"];

@@ -1,6 +1,6 @@
-import { QuireError } from "../../base/errors.js";
-import { type ChosenCluster, DEV_ADDRESSES, isProfileFor } from "./choose-cluster.js";
-import type { Profile } from "./profile.js";
+import { QuireError } from "../../base/errors.ts";
+import { type ChosenCluster, DEV_ADDRESSES, isProfileFor } from "./choose-cluster.ts";
+import type { Profile } from "./profile.ts";
 
 /**
  * The names of the client's options in its messages, and their flags. Settings of brokers, such as

@@ -3,9 +3,9 @@ import { existsSync, mkdirSync, realpathSync, renameSync, rmSync, statSync, writ
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import type { Document } from "yaml";
-import { splitAddresses } from "../../base/broker-address.js";
-import { QuireError } from "../../base/errors.js";
-import { suggest } from "../../base/text/suggest.js";
+import { splitAddresses } from "../../base/broker-address.ts";
+import { QuireError } from "../../base/errors.ts";
+import { suggest } from "../../base/text/suggest.ts";
 
 export interface ProfileSettings {
   readonly brokers?: readonly string[] | undefined;
@@ -105,7 +105,7 @@ function homeFolder(): string {
 }
 
 async function readDocument(path: string): Promise<Document> {
-  const { parseYaml, readSmallFile, YamlLimitError } = await import("../../server/config/yaml-file.js");
+  const { parseYaml, readSmallFile, YamlLimitError } = await import("../../server/config/yaml-file.ts");
   let document: Document;
   try {
     document = parseYaml(readSmallFile(path).toString(), { logLevel: "error" });

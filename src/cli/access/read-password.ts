@@ -4,8 +4,8 @@
  */
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
-import { QuireError } from "../../base/errors.js";
-import { accessLimits } from "../../base/limits.js";
+import { QuireError } from "../../base/errors.ts";
+import { accessLimits } from "../../base/limits.ts";
 
 /**
  * Asks each question without showing the answer. If standard input is not a terminal, returns its first line instead.

@@ -1,7 +1,7 @@
-import { QuireError, type Reason } from "../../base/errors.js";
-import { withConnection } from "../options/connection.js";
-import { chooseCluster } from "./choose-cluster.js";
-import type { Profile } from "./profile.js";
+import { QuireError, type Reason } from "../../base/errors.ts";
+import { withConnection } from "../options/connection.ts";
+import { chooseCluster } from "./choose-cluster.ts";
+import type { Profile } from "./profile.ts";
 
 const ALREADY_INVALID: readonly Reason[] = [
   "CREDENTIALS_REFUSED",

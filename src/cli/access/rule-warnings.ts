@@ -1,7 +1,7 @@
 /** Warnings about new rules that do less than they seem to. The protocols supply the checks. */
-import { type AccessRule, allows, principalsOf, type Resource } from "../../base/access/access.js";
-import { groupBy } from "../../base/algorithms/group-by.js";
-import type { Quire } from "../../client/index.js";
+import { type AccessRule, allows, principalsOf, type Resource } from "../../base/access/access.ts";
+import { groupBy } from "../../base/algorithms/group-by.ts";
+import type { Quire } from "../../client/index.ts";
 
 /** Runs after `added` has been stored. Returns whole sentences. */
 export type RuleCheck = (quire: Quire, added: readonly AccessRule[]) => Promise<string[]>;

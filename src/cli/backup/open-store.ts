@@ -1,10 +1,10 @@
-import { QuireError } from "../../base/errors.js";
-import { ADDRESSING_STYLES, type Addressing } from "../../core/object-store/bucket-url.js";
-import { credentialsOf } from "../../core/object-store/credentials.js";
-import { FolderStore } from "../../core/object-store/folder-store.js";
-import { locateBucket } from "../../core/object-store/locate-bucket.js";
-import type { Store } from "../../core/object-store/store.js";
-import { BACKUP_USE } from "../../core/object-store/store-use.js";
+import { QuireError } from "../../base/errors.ts";
+import { ADDRESSING_STYLES, type Addressing } from "../../core/object-store/bucket-url.ts";
+import { credentialsOf } from "../../core/object-store/credentials.ts";
+import { FolderStore } from "../../core/object-store/folder-store.ts";
+import { locateBucket } from "../../core/object-store/locate-bucket.ts";
+import type { Store } from "../../core/object-store/store.ts";
+import { BACKUP_USE } from "../../core/object-store/store-use.ts";
 
 export const destinationArgument = {
   destination: { type: "string", demandOption: true, describe: "A folder, or s3://BUCKET/PATH" },
@@ -43,6 +43,6 @@ export async function openStore(args: StoreArgs, environment: NodeJS.ProcessEnv 
   await credentials.keys().catch((cause: Error) => {
     throw new QuireError("INVALID_SETTING", `${store} needs keys; ${cause.message}`, { cause });
   });
-  const { S3Store } = await import("../../core/object-store/s3-store.js");
+  const { S3Store } = await import("../../core/object-store/s3-store.ts");
   return new S3Store({ ...bucket, credentials, use: BACKUP_USE });
 }

@@ -1,14 +1,14 @@
 /** The plan of a restore, for programs and for people. */
 
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import { printable } from "../../base/text/fit-text.js";
-import { formatBytes } from "../../base/text/format.js";
-import { kafkaGroupsOf } from "../../tools/backup/kafka-offsets.js";
-import { consumerGroupsOf, type RestorePlan } from "../../tools/backup/restore-plan.js";
-import type { RestorePoint } from "../../tools/backup/restore-point.js";
-import { paragraph, plural, table } from "../output/print.js";
-import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.js";
-import { factsOf, leftOutText, timeText } from "./summary.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import { formatBytes } from "../../base/text/format.ts";
+import { kafkaGroupsOf } from "../../tools/backup/kafka-offsets.ts";
+import { consumerGroupsOf, type RestorePlan } from "../../tools/backup/restore-plan.ts";
+import type { RestorePoint } from "../../tools/backup/restore-point.ts";
+import { paragraph, plural, table } from "../output/print.ts";
+import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.ts";
+import { factsOf, leftOutText, timeText } from "./summary.ts";
 
 export const planFacts = ({
   point,

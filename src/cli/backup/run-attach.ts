@@ -1,9 +1,9 @@
-import { QuireError } from "../../base/errors.js";
-import { formatBytes } from "../../base/text/format.js";
-import type { Quire } from "../../client/index.js";
-import { type AttachChoices, type AttachReport, attachStore } from "../../tools/backup/attach-store.js";
-import { paragraph, plural, print, printJson, printMessage, table } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
+import { QuireError } from "../../base/errors.ts";
+import { formatBytes } from "../../base/text/format.ts";
+import type { Quire } from "../../client/index.ts";
+import { type AttachChoices, type AttachReport, attachStore } from "../../tools/backup/attach-store.ts";
+import { paragraph, plural, print, printJson, printMessage, table } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
 
 interface AttachArgs {
   readonly json: boolean;

@@ -1,8 +1,8 @@
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import { printable } from "../../base/text/fit-text.js";
-import { type PartField, type PartReport, partsOf } from "../../tools/backup/backup-part.js";
-import { chunksOf, filesIn, type Manifest } from "../../tools/backup/manifest.js";
-import type { StateKind } from "../../tools/state-kinds/state-kind.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import { type PartField, type PartReport, partsOf } from "../../tools/backup/backup-part.ts";
+import { chunksOf, filesIn, type Manifest } from "../../tools/backup/manifest.ts";
+import type { StateKind } from "../../tools/state-kinds/state-kind.ts";
 
 /** The facts about a backup that `create` and `list` print. */
 export function summaryOf(manifest: Manifest, kinds: readonly StateKind[]) {

@@ -1,9 +1,9 @@
 /** Options that the benchmarks share. */
 
 import type { InferredOptionTypes, Options } from "yargs";
-import { connectionOptions, hiddenTlsOptions } from "../options/connection.js";
-import { compressionOption, jsonOption } from "../options/shared-options.js";
-import { flushOptions, replicationOptions } from "../options/topic-settings.js";
+import { connectionOptions, hiddenTlsOptions } from "../options/connection.ts";
+import { compressionOption, jsonOption } from "../options/shared-options.ts";
+import { flushOptions, replicationOptions } from "../options/topic-settings.ts";
 
 const count = (describe: string) => ({ type: "number", requiresArg: true, describe }) as const satisfies Options;
 const countWithDefault = (preset: number, describe: string) =>

@@ -1,13 +1,13 @@
 /** Turns the options of each `quire bench` command into the plan of its benchmark. */
-import { measureCatchUp } from "../../tools/bench/catch-up.js";
-import { measureConsume } from "../../tools/bench/consume.js";
-import { measureFailover } from "../../tools/bench/failover.js";
-import { measurePartitions } from "../../tools/bench/partitions.js";
-import { measureRecovery } from "../../tools/bench/recovery.js";
-import { measureReplace } from "../../tools/bench/replace.js";
-import { measureSteady } from "../../tools/bench/steady-load.js";
-import type { ConsumingArgs, FillingArgs, ProducingArgs, TestbedArgs, TimingArgs, TopicArgs } from "./bench-options.js";
-import { runBench } from "./run-bench.js";
+import { measureCatchUp } from "../../tools/bench/catch-up.ts";
+import { measureConsume } from "../../tools/bench/consume.ts";
+import { measureFailover } from "../../tools/bench/failover.ts";
+import { measurePartitions } from "../../tools/bench/partitions.ts";
+import { measureRecovery } from "../../tools/bench/recovery.ts";
+import { measureReplace } from "../../tools/bench/replace.ts";
+import { measureSteady } from "../../tools/bench/steady-load.ts";
+import type { ConsumingArgs, FillingArgs, ProducingArgs, TestbedArgs, TimingArgs, TopicArgs } from "./bench-options.ts";
+import { runBench } from "./run-bench.ts";
 import {
   checkedTestbedOptions,
   consumeJobs,
@@ -18,7 +18,7 @@ import {
   produceJobs,
   refuse,
   topicOptions,
-} from "./workload.js";
+} from "./workload.ts";
 
 type CommonArgs = TestbedArgs & TopicArgs & ProducingArgs;
 type TimedArgs = CommonArgs & TimingArgs;

@@ -1,8 +1,8 @@
-import { formatBytes } from "../../base/text/exact-units.js";
-import type { ProcessFigures, Totals } from "../../tools/bench/load.js";
-import { type BenchResult, FIGURES, type Figures, type NamedPhase } from "../../tools/bench/result.js";
-import type { LatencySummary, Rate } from "../../tools/bench/statistics.js";
-import { plural, print, printJson, table } from "../output/print.js";
+import { formatBytes } from "../../base/text/exact-units.ts";
+import type { ProcessFigures, Totals } from "../../tools/bench/load.ts";
+import { type BenchResult, FIGURES, type Figures, type NamedPhase } from "../../tools/bench/result.ts";
+import type { LatencySummary, Rate } from "../../tools/bench/statistics.ts";
+import { plural, print, printJson, table } from "../output/print.ts";
 
 const UNKNOWN = "–";
 

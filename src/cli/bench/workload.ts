@@ -1,17 +1,17 @@
 /** Checks the options of a benchmark, and creates the jobs of its workers. */
 
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import type { CreateTopicOptions } from "../../client/index.js";
-import { resolveOptions } from "../../client/options/connect-options.js";
-import type { Timing } from "../../tools/bench/steady-load.js";
-import type { Target, TestbedOptions } from "../../tools/bench/testbed.js";
-import { JSON_BYTES_MIN } from "../../tools/bench/workers/json-events.js";
-import { STAMP_BYTES } from "../../tools/bench/workers/record-values.js";
-import type { ClientSettings, ConsumeJob, ProduceJob } from "../../tools/bench/workers/worker-messages.js";
-import type { ClusterFlags } from "../access/choose-cluster.js";
-import { durationOf, sizeOf } from "../options/unit-options.js";
-import type { ProducingArgs, TestbedArgs, TimingArgs, TopicArgs } from "./bench-options.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import type { CreateTopicOptions } from "../../client/index.ts";
+import { resolveOptions } from "../../client/options/connect-options.ts";
+import type { Timing } from "../../tools/bench/steady-load.ts";
+import type { Target, TestbedOptions } from "../../tools/bench/testbed.ts";
+import { JSON_BYTES_MIN } from "../../tools/bench/workers/json-events.ts";
+import { STAMP_BYTES } from "../../tools/bench/workers/record-values.ts";
+import type { ClientSettings, ConsumeJob, ProduceJob } from "../../tools/bench/workers/worker-messages.ts";
+import type { ClusterFlags } from "../access/choose-cluster.ts";
+import { durationOf, sizeOf } from "../options/unit-options.ts";
+import type { ProducingArgs, TestbedArgs, TimingArgs, TopicArgs } from "./bench-options.ts";
 
 /** The default number of brokers for a benchmark that needs its own cluster. */
 const OWN_BROKERS = 3;

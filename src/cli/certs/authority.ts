@@ -3,12 +3,12 @@
  * which the operator hands out the changed files. At every moment, everybody trusts all certificates that are in use.
  */
 import { existsSync, renameSync } from "node:fs";
-import { QuireError } from "../../base/errors.js";
-import { createAuthority, readCertificate, renewAuthority, type Validity } from "./certificate.js";
-import { authorityFiles, holderName, readAuthorities, readIssued } from "./certificate-folder.js";
-import { certsCommand } from "./certificate-options.js";
-import { createFolder, orRefuse, type WrittenFile, writeText } from "./files.js";
-import { type Renewal, renew, writeTrusted } from "./issuing.js";
+import { QuireError } from "../../base/errors.ts";
+import { createAuthority, readCertificate, renewAuthority, type Validity } from "./certificate.ts";
+import { authorityFiles, holderName, readAuthorities, readIssued } from "./certificate-folder.ts";
+import { certsCommand } from "./certificate-options.ts";
+import { createFolder, orRefuse, type WrittenFile, writeText } from "./files.ts";
+import { type Renewal, renew, writeTrusted } from "./issuing.ts";
 
 /** @throws QuireError INVALID_FIELD if the folder has an authority */
 export async function initAuthority(root: string, validity: Validity): Promise<WrittenFile[]> {

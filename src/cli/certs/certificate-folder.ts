@@ -10,7 +10,7 @@
  * lists the trusted authorities: one, or two during a replacement. The one that matches `ca.key` signs.
  */
 import { join } from "node:path";
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 import {
   type CertificateInfo,
   type Holder,
@@ -18,8 +18,8 @@ import {
   isPair,
   readCertificate,
   splitCertificates,
-} from "./certificate.js";
-import { namesIn, orRefuse, readText } from "./files.js";
+} from "./certificate.ts";
+import { namesIn, orRefuse, readText } from "./files.ts";
 
 export interface HolderFiles {
   readonly folder: string;

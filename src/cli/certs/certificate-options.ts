@@ -1,11 +1,11 @@
 /** The options that `quire certs` and `quire init` share, and their checks. */
 import { isIP } from "node:net";
-import { isStoredName, STORED_NAMES } from "../../base/access/access-names.js";
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { systemClock } from "../../base/system-ports.js";
-import { shellWord } from "../../base/text/shell-word.js";
-import type { BrokerHolder, Holder, Validity } from "./certificate.js";
+import { isStoredName, STORED_NAMES } from "../../base/access/access-names.ts";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { shellWord } from "../../base/text/shell-word.ts";
+import type { BrokerHolder, Holder, Validity } from "./certificate.ts";
 
 const DAY_MS = 86_400_000;
 export const AUTHORITY_DAYS = 3_650;

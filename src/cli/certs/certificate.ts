@@ -7,7 +7,7 @@ import "reflect-metadata";
 import { createPrivateKey, createPublicKey, generateKeyPairSync, subtle, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import * as x509 from "@peculiar/x509";
-import { BROKER_URI_PREFIX, MACHINE_URI_PREFIX } from "../../wire/tls/certificate-names.js";
+import { BROKER_URI_PREFIX, MACHINE_URI_PREFIX } from "../../wire/tls/certificate-names.ts";
 
 /** A certificate and its private key, both as PEM. */
 export interface Identity {

@@ -4,7 +4,7 @@
  */
 import fs from "node:fs";
 import { dirname, resolve } from "node:path";
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 
 /** A file that a command has written. */
 export interface WrittenFile {

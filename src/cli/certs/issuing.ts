@@ -2,9 +2,9 @@
 
 import { createPublicKey } from "node:crypto";
 import { existsSync } from "node:fs";
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import { shellWord } from "../../base/text/shell-word.js";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { shellWord } from "../../base/text/shell-word.ts";
 import {
   createKey,
   type Holder,
@@ -12,10 +12,10 @@ import {
   issueCertificate,
   readCertificate,
   type Validity,
-} from "./certificate.js";
-import { type HolderFiles, holderFiles, holderName, type Issued, readAuthorities } from "./certificate-folder.js";
-import { certsCommand } from "./certificate-options.js";
-import { createFolder, namesIn, orRefuse, readText, type WrittenFile, writeText } from "./files.js";
+} from "./certificate.ts";
+import { type HolderFiles, holderFiles, holderName, type Issued, readAuthorities } from "./certificate-folder.ts";
+import { certsCommand } from "./certificate-options.ts";
+import { createFolder, namesIn, orRefuse, readText, type WrittenFile, writeText } from "./files.ts";
 
 /**
  * Makes the folder of a holder, with a new key.

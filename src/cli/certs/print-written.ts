@@ -1,6 +1,6 @@
-import { paragraph, print, printJson, table } from "../output/print.js";
-import { certsCommand } from "./certificate-options.js";
-import type { WrittenFile } from "./files.js";
+import { paragraph, print, printJson, table } from "../output/print.ts";
+import { certsCommand } from "./certificate-options.ts";
+import type { WrittenFile } from "./files.ts";
 
 /** Formats the day of a time in UTC: `2027-12-26`. */
 export const formatDay = (ms: number): string => new Date(ms).toISOString().slice(0, 10);

@@ -1,8 +1,8 @@
 /** Tables of commands that are loaded when they are needed. */
 import type { CommandModule } from "yargs";
-import { commandGroup } from "./command.js";
-import { withoutMark } from "./operands.js";
-import { unknownCommand } from "./usage-errors.js";
+import { commandGroup } from "./command.ts";
+import { withoutMark } from "./operands.ts";
+import { unknownCommand } from "./usage-errors.ts";
 
 /** Loads a command. @param args the words after its name */
 type LoadCommand = (args: readonly string[]) => Promise<CommandModule>;

@@ -1,10 +1,10 @@
 /** Defines commands: their words, arguments, options and examples, and the function that they run. */
 import type { Argv, CommandModule, InferredOptionTypes, Options } from "yargs";
-import { QuireError } from "../../base/errors.js";
-import { countOf } from "../options/unit-options.js";
-import { EXIT_CODES_HELP } from "./exit-codes.js";
-import { withoutMark } from "./operands.js";
-import { commandWords, missingCommand, usageErrorHandler } from "./usage-errors.js";
+import { QuireError } from "../../base/errors.ts";
+import { countOf } from "../options/unit-options.ts";
+import { EXIT_CODES_HELP } from "./exit-codes.ts";
+import { withoutMark } from "./operands.ts";
+import { commandWords, missingCommand, usageErrorHandler } from "./usage-errors.ts";
 
 type OptionTable = Readonly<Record<string, Options>>;
 

@@ -1,5 +1,5 @@
 /** Reports errors of commands, and sets their exit codes. */
-import { type GrpcStatusName, toQuireError } from "../../base/errors.js";
+import { type GrpcStatusName, toQuireError } from "../../base/errors.ts";
 
 /** The exit codes of all commands. They must not change, because scripts depend on them. */
 export const ExitCode = {

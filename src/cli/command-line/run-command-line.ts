@@ -1,11 +1,11 @@
 import yargs from "yargs";
-import { checkEnvironment } from "../../node/settings.js";
-import { type ChosenCommand, ON_CHOSEN, UNPARSED } from "./command.js";
-import { EXIT_CODES_HELP, reportError } from "./exit-codes.js";
-import { commandNames, loadCommands } from "./load-commands.js";
-import { operandsFirst } from "./operands.js";
-import { missingCommand, usageErrorHandler } from "./usage-errors.js";
-import { version } from "./version.js";
+import { checkEnvironment } from "../../node/settings.ts";
+import { type ChosenCommand, ON_CHOSEN, UNPARSED } from "./command.ts";
+import { EXIT_CODES_HELP, reportError } from "./exit-codes.ts";
+import { commandNames, loadCommands } from "./load-commands.ts";
+import { operandsFirst } from "./operands.ts";
+import { missingCommand, usageErrorHandler } from "./usage-errors.ts";
+import { version } from "./version.ts";
 
 const WIDTH_MAX = 120;
 

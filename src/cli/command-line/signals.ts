@@ -1,6 +1,6 @@
 /** Handles the events that end a command before its work is done: signals, and the closing of its output. */
-import { systemClock } from "../../base/system-ports.js";
-import { ExitCode } from "./exit-codes.js";
+import { systemClock } from "../../base/system-ports.ts";
+import { ExitCode } from "./exit-codes.ts";
 
 /**
  * The signals that stop a command. SIGHUP is sent when the terminal closes. Without a handler for it, Node would end

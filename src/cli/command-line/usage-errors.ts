@@ -1,9 +1,9 @@
 /**
  * Creates the errors for wrong use of commands. Each error names the problem and the command that prints the help text.
  */
-import { QuireError } from "../../base/errors.js";
-import { suggestions } from "../../base/text/suggest.js";
-import { withoutMark } from "./operands.js";
+import { QuireError } from "../../base/errors.ts";
+import { suggestions } from "../../base/text/suggest.ts";
+import { withoutMark } from "./operands.ts";
 
 /** Names that other programs use, with the commands that the user probably means. */
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {

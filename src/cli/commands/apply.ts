@@ -1,12 +1,12 @@
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { behavesAsBefore } from "../options/compatibility.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.js";
-import { planJson, planLines } from "../output/cluster-plan-text.js";
-import { plural, print, printJson, printMessage } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
-import { pendingInTopics, printJsonWith, printPending } from "../status/pending-changes.js";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { behavesAsBefore } from "../options/compatibility.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.ts";
+import { planJson, planLines } from "../output/cluster-plan-text.ts";
+import { plural, print, printJson, printMessage } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
+import { pendingInTopics, printJsonWith, printPending } from "../status/pending-changes.ts";
 
 export const applyCommand = command({
   usage: "apply <file>",
@@ -40,10 +40,10 @@ export const applyCommand = command({
   ],
   async run(args) {
     // Loaded only here, because `--help` needs neither YAML nor the client.
-    const { problemLines, readClusterFile } = await import("../../tools/cluster-file/cluster-file.js");
-    const { planChanges } = await import("../../tools/cluster-file/plan-changes.js");
-    const { checkPlan } = await import("../../tools/cluster-file/apply-plan.js");
-    const { stateKinds } = await import("../../installed/state-kinds.js");
+    const { problemLines, readClusterFile } = await import("../../tools/cluster-file/cluster-file.ts");
+    const { planChanges } = await import("../../tools/cluster-file/plan-changes.ts");
+    const { checkPlan } = await import("../../tools/cluster-file/apply-plan.ts");
+    const { stateKinds } = await import("../../installed/state-kinds.ts");
     const file = readClusterFile(args.file, stateKinds, { readsNullAsText: behavesAsBefore("0.4") });
     await withQuire(args, async (quire) => {
       const plan = await planChanges(quire, file, { prunes: args.prune, environment: process.env });

@@ -1,12 +1,12 @@
-import { formatBytes, formatDuration } from "../../base/text/format.js";
-import { destinationArgument, openStore, storeOptions } from "../backup/open-store.js";
-import { leftOutText, partReports, summaryOf } from "../backup/summary.js";
-import { command } from "../command-line/command.js";
-import { interruption } from "../command-line/signals.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { plural, print, printJson, printMessage } from "../output/print.js";
-import { showProgressBar } from "../output/progress-bar.js";
+import { formatBytes, formatDuration } from "../../base/text/format.ts";
+import { destinationArgument, openStore, storeOptions } from "../backup/open-store.ts";
+import { leftOutText, partReports, summaryOf } from "../backup/summary.ts";
+import { command } from "../command-line/command.ts";
+import { interruption } from "../command-line/signals.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { plural, print, printJson, printMessage } from "../output/print.ts";
+import { showProgressBar } from "../output/progress-bar.ts";
 
 export const backupCreateCommand = command({
   usage: "backup create <destination>",
@@ -36,10 +36,10 @@ export const backupCreateCommand = command({
   async run(args) {
     // Loaded only here, because `--help` does not need gRPC.
     const [{ createBackup }, { Destination }] = await Promise.all([
-      import("../../tools/backup/create-backup.js"),
-      import("../../tools/backup/destination.js"),
+      import("../../tools/backup/create-backup.ts"),
+      import("../../tools/backup/destination.ts"),
     ]);
-    const { stateKinds } = await import("../../installed/state-kinds.js");
+    const { stateKinds } = await import("../../installed/state-kinds.ts");
     const destination = new Destination(await openStore(args));
     const signal = interruption();
     const bar = showProgressBar("Backing up", { orLines: !args.json });

@@ -1,11 +1,11 @@
-import { QuireError } from "../../base/errors.js";
-import { formatBytes, formatCount } from "../../base/text/format.js";
-import { destinationArgument, openStore, storeOptions } from "../backup/open-store.js";
-import { summaryOf, timeText } from "../backup/summary.js";
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson, printMessage, table } from "../output/print.js";
+import { QuireError } from "../../base/errors.ts";
+import { formatBytes, formatCount } from "../../base/text/format.ts";
+import { destinationArgument, openStore, storeOptions } from "../backup/open-store.ts";
+import { summaryOf, timeText } from "../backup/summary.ts";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson, printMessage, table } from "../output/print.ts";
 
 export const backupListCommand = command({
   usage: "backup list <destination>",
@@ -14,8 +14,8 @@ export const backupListCommand = command({
   options: { ...storeOptions, ...jsonOption },
   examples: [["$0 backup list /mnt/backups/quire", "with their sizes, and what each has added"]],
   async run(args) {
-    const { Destination } = await import("../../tools/backup/destination.js");
-    const { stateKinds } = await import("../../installed/state-kinds.js");
+    const { Destination } = await import("../../tools/backup/destination.ts");
+    const { stateKinds } = await import("../../installed/state-kinds.ts");
     const destination = new Destination(await openStore(args));
     const backups: ReturnType<typeof summaryOf>[] = [];
     const damaged: string[] = [];

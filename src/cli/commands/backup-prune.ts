@@ -1,12 +1,12 @@
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import { formatBytes } from "../../base/text/format.js";
-import { destinationArgument, openStore, storeOptions } from "../backup/open-store.js";
-import { command } from "../command-line/command.js";
-import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.js";
-import { durationOf } from "../options/unit-options.js";
-import { plural, print, printJson, printMessage } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { formatBytes } from "../../base/text/format.ts";
+import { destinationArgument, openStore, storeOptions } from "../backup/open-store.ts";
+import { command } from "../command-line/command.ts";
+import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.ts";
+import { durationOf } from "../options/unit-options.ts";
+import { plural, print, printJson, printMessage } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
 
 export const backupPruneCommand = command({
   usage: "backup prune <destination>",
@@ -30,8 +30,8 @@ export const backupPruneCommand = command({
   async run(args) {
     const keep = parseKeep(args.keep, args["keep-within"]);
     const [{ pruneBackups }, { Destination }] = await Promise.all([
-      import("../../tools/backup/prune-backups.js"),
-      import("../../tools/backup/destination.js"),
+      import("../../tools/backup/prune-backups.ts"),
+      import("../../tools/backup/destination.ts"),
     ]);
     const destination = new Destination(await openStore(args));
     const dryRun = args["dry-run"];

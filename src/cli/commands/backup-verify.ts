@@ -1,10 +1,10 @@
-import { formatBytes } from "../../base/text/format.js";
-import { destinationArgument, openStore, storeOptions } from "../backup/open-store.js";
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { jsonOption } from "../options/shared-options.js";
-import { plural, print, printJson, printMessage } from "../output/print.js";
-import { showProgressBar } from "../output/progress-bar.js";
+import { formatBytes } from "../../base/text/format.ts";
+import { destinationArgument, openStore, storeOptions } from "../backup/open-store.ts";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { plural, print, printJson, printMessage } from "../output/print.ts";
+import { showProgressBar } from "../output/progress-bar.ts";
 
 const SHOWN_MAX = 10;
 
@@ -21,8 +21,8 @@ export const backupVerifyCommand = command({
   examples: [["$0 backup verify /mnt/backups/quire --all", "ends with exit code 1 if a backup is damaged"]],
   async run(args) {
     const [{ verifyBackups }, { Destination }] = await Promise.all([
-      import("../../tools/backup/verify-backups.js"),
-      import("../../tools/backup/destination.js"),
+      import("../../tools/backup/verify-backups.ts"),
+      import("../../tools/backup/destination.ts"),
     ]);
     const destination = new Destination(await openStore(args));
     const ids =

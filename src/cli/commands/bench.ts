@@ -1,11 +1,11 @@
 /** The commands of `quire bench`. */
-import { benchOptions } from "../bench/bench-options.js";
-import { command } from "../command-line/command.js";
+import { benchOptions } from "../bench/bench-options.ts";
+import { command } from "../command-line/command.ts";
 
 const { testbed, topic, producing, consuming, timing, filling, countWithDefault, durationWithDefault } = benchOptions;
 
 /** Loaded only when a benchmark runs, because `--help` does not need the client. */
-const benchmarks = () => import("../bench/benchmarks.js");
+const benchmarks = () => import("../bench/benchmarks.ts");
 
 const totalRate = (rate: number) => countWithDefault(rate, "Records per second of all producers together");
 

@@ -1,10 +1,10 @@
-import { folderOption } from "../certs/certificate-options.js";
-import { writtenTable } from "../certs/print-written.js";
-import { command } from "../command-line/command.js";
-import { addBroker } from "../init/add-broker.js";
-import { joinSteps } from "../init/next-steps.js";
-import { jsonOption } from "../options/shared-options.js";
-import { paragraph, print, printJson } from "../output/print.js";
+import { folderOption } from "../certs/certificate-options.ts";
+import { writtenTable } from "../certs/print-written.ts";
+import { command } from "../command-line/command.ts";
+import { addBroker } from "../init/add-broker.ts";
+import { joinSteps } from "../init/next-steps.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { paragraph, print, printJson } from "../output/print.ts";
 
 export const brokerAddCommand = command({
   usage: "broker add <host>",

@@ -1,9 +1,9 @@
-import { command } from "../command-line/command.js";
-import { checkDrained, drainText, followDrain } from "../moves/drain.js";
-import { brokerArgument, nodeIdFrom, waitingConnectionOptions, waitOption } from "../moves/move-options.js";
-import { withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { paragraph, print, printJson } from "../output/print.js";
+import { command } from "../command-line/command.ts";
+import { checkDrained, drainText, followDrain } from "../moves/drain.ts";
+import { brokerArgument, nodeIdFrom, waitingConnectionOptions, waitOption } from "../moves/move-options.ts";
+import { withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { paragraph, print, printJson } from "../output/print.ts";
 
 export const brokerDrainCommand = command({
   usage: "broker drain <broker>",

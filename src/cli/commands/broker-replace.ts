@@ -1,7 +1,7 @@
-import { command } from "../command-line/command.js";
-import { nodeIdFrom, removalOptions, throttleFrom } from "../moves/move-options.js";
-import { removeBroker } from "../moves/remove-broker.js";
-import { withQuire } from "../options/connection.js";
+import { command } from "../command-line/command.ts";
+import { nodeIdFrom, removalOptions, throttleFrom } from "../moves/move-options.ts";
+import { removeBroker } from "../moves/remove-broker.ts";
+import { withQuire } from "../options/connection.ts";
 
 export const brokerReplaceCommand = command({
   usage: "broker replace <old> <new>",

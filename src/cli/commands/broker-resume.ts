@@ -1,8 +1,8 @@
-import { command } from "../command-line/command.js";
-import { brokerArgument, nodeIdFrom } from "../moves/move-options.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { paragraph, print, printJson } from "../output/print.js";
+import { command } from "../command-line/command.ts";
+import { brokerArgument, nodeIdFrom } from "../moves/move-options.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { paragraph, print, printJson } from "../output/print.ts";
 
 export const brokerResumeCommand = command({
   usage: "broker resume <broker>",

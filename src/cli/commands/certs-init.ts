@@ -1,8 +1,8 @@
-import { initAuthority } from "../certs/authority.js";
-import { AUTHORITY_DAYS, certsCommand, daysOption, folderOption, validFor } from "../certs/certificate-options.js";
-import { printWritten } from "../certs/print-written.js";
-import { command } from "../command-line/command.js";
-import { jsonOption } from "../options/shared-options.js";
+import { initAuthority } from "../certs/authority.ts";
+import { AUTHORITY_DAYS, certsCommand, daysOption, folderOption, validFor } from "../certs/certificate-options.ts";
+import { printWritten } from "../certs/print-written.ts";
+import { command } from "../command-line/command.ts";
+import { jsonOption } from "../options/shared-options.ts";
 
 export const certsInitCommand = command({
   usage: "certs init",

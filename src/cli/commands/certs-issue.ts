@@ -1,6 +1,6 @@
-import { QuireError } from "../../base/errors.js";
-import type { Holder } from "../certs/certificate.js";
-import { holderFiles } from "../certs/certificate-folder.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Holder } from "../certs/certificate.ts";
+import { holderFiles } from "../certs/certificate-folder.ts";
 import {
   brokerHolder,
   daysOption,
@@ -9,11 +9,11 @@ import {
   holderOptions,
   userHolder,
   validFor,
-} from "../certs/certificate-options.js";
-import { issue } from "../certs/issuing.js";
-import { printWritten, shortenedNote } from "../certs/print-written.js";
-import { command } from "../command-line/command.js";
-import { jsonOption } from "../options/shared-options.js";
+} from "../certs/certificate-options.ts";
+import { issue } from "../certs/issuing.ts";
+import { printWritten, shortenedNote } from "../certs/print-written.ts";
+import { command } from "../command-line/command.ts";
+import { jsonOption } from "../options/shared-options.ts";
 
 export const certsIssueCommand = command({
   usage: "certs issue",

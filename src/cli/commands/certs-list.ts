@@ -1,12 +1,12 @@
-import { systemClock } from "../../base/system-ports.js";
-import { formatDuration } from "../../base/text/format.js";
-import { readCertificate } from "../certs/certificate.js";
-import { authorityFiles, holderName, readAuthorities, readIssued } from "../certs/certificate-folder.js";
-import { folderOption } from "../certs/certificate-options.js";
-import { formatDay } from "../certs/print-written.js";
-import { command } from "../command-line/command.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson, table } from "../output/print.js";
+import { systemClock } from "../../base/system-ports.ts";
+import { formatDuration } from "../../base/text/format.ts";
+import { readCertificate } from "../certs/certificate.ts";
+import { authorityFiles, holderName, readAuthorities, readIssued } from "../certs/certificate-folder.ts";
+import { folderOption } from "../certs/certificate-options.ts";
+import { formatDay } from "../certs/print-written.ts";
+import { command } from "../command-line/command.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson, table } from "../output/print.ts";
 
 export const certsListCommand = command({
   usage: "certs list",

@@ -1,6 +1,6 @@
-import { QuireError } from "../../base/errors.js";
-import { extendAuthority } from "../certs/authority.js";
-import { holderName, type Issued, readAuthorities, readIssued } from "../certs/certificate-folder.js";
+import { QuireError } from "../../base/errors.ts";
+import { extendAuthority } from "../certs/authority.ts";
+import { holderName, type Issued, readAuthorities, readIssued } from "../certs/certificate-folder.ts";
 import {
   AUTHORITY_DAYS,
   brokerHolder,
@@ -9,11 +9,11 @@ import {
   holderOptions,
   newKeyOption,
   validFor,
-} from "../certs/certificate-options.js";
-import { renew } from "../certs/issuing.js";
-import { printWritten, shortenedNote } from "../certs/print-written.js";
-import { command } from "../command-line/command.js";
-import { jsonOption } from "../options/shared-options.js";
+} from "../certs/certificate-options.ts";
+import { renew } from "../certs/issuing.ts";
+import { printWritten, shortenedNote } from "../certs/print-written.ts";
+import { command } from "../command-line/command.ts";
+import { jsonOption } from "../options/shared-options.ts";
 
 export const certsRenewCommand = command({
   usage: "certs renew",

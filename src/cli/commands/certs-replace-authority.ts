@@ -1,5 +1,5 @@
-import { QuireError } from "../../base/errors.js";
-import { addAuthority, retireAuthority, switchAuthority } from "../certs/authority.js";
+import { QuireError } from "../../base/errors.ts";
+import { addAuthority, retireAuthority, switchAuthority } from "../certs/authority.ts";
 import {
   AUTHORITY_DAYS,
   certsCommand,
@@ -7,10 +7,10 @@ import {
   folderOption,
   newKeyOption,
   validFor,
-} from "../certs/certificate-options.js";
-import { printWritten } from "../certs/print-written.js";
-import { command } from "../command-line/command.js";
-import { jsonOption } from "../options/shared-options.js";
+} from "../certs/certificate-options.ts";
+import { printWritten } from "../certs/print-written.ts";
+import { command } from "../command-line/command.ts";
+import { jsonOption } from "../options/shared-options.ts";
 
 export const certsReplaceAuthorityCommand = command({
   usage: "certs replace-authority <step>",

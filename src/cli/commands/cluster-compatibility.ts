@@ -1,11 +1,11 @@
-import { defaultsBetween, isBefore } from "../../base/settings/compatibility.js";
-import type { ChangedDefault, ClusterCompatibility } from "../../client/index.js";
-import { command } from "../command-line/command.js";
-import { releaseFrom } from "../options/compatibility.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption, yesOption } from "../options/shared-options.js";
-import { paragraph, plural, print, printJson, printMessage, prose } from "../output/print.js";
-import { isAsked, isConfirmed } from "../output/prompt.js";
+import { defaultsBetween, isBefore } from "../../base/settings/compatibility.ts";
+import type { ChangedDefault, ClusterCompatibility } from "../../client/index.ts";
+import { command } from "../command-line/command.ts";
+import { releaseFrom } from "../options/compatibility.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption, yesOption } from "../options/shared-options.ts";
+import { paragraph, plural, print, printJson, printMessage, prose } from "../output/print.ts";
+import { isAsked, isConfirmed } from "../output/prompt.ts";
 
 export const clusterCompatibilityCommand = command({
   usage: "cluster compatibility",

@@ -1,12 +1,12 @@
-import { QuireError } from "../../base/errors.js";
-import type { MovePlan, Quire } from "../../client/index.js";
-import { command } from "../command-line/command.js";
-import { approvePlan, estimateFor } from "../moves/approve-plan.js";
-import { followMoves, noteObstacles } from "../moves/follow.js";
-import { planOptions, throttleFrom } from "../moves/move-options.js";
-import { planText } from "../moves/plan-text.js";
-import { withQuire } from "../options/connection.js";
-import { plural, print, printJson } from "../output/print.js";
+import { QuireError } from "../../base/errors.ts";
+import type { MovePlan, Quire } from "../../client/index.ts";
+import { command } from "../command-line/command.ts";
+import { approvePlan, estimateFor } from "../moves/approve-plan.ts";
+import { followMoves, noteObstacles } from "../moves/follow.ts";
+import { planOptions, throttleFrom } from "../moves/move-options.ts";
+import { planText } from "../moves/plan-text.ts";
+import { withQuire } from "../options/connection.ts";
+import { plural, print, printJson } from "../output/print.ts";
 
 const BALANCED =
   "Nothing to move: the brokers are as even as their racks, their disks and the sizes of the partitions allow.";

@@ -1,28 +1,28 @@
-import { byMachine, type Machine, machineState } from "../../base/cluster/by-machine.js";
-import { QuireError } from "../../base/errors.js";
-import type { BrokerDescription, ClusterStatus, Quire } from "../../client/index.js";
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { interruption } from "../command-line/signals.js";
-import { showReport, watchOption } from "../live/show-report.js";
-import { type ConnectionArgs, connectionOptions, TIMEOUT_MS_MAX, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { durationOf } from "../options/unit-options.js";
-import { isForPerson, paragraph, plural, print, printJson, printMessage, table } from "../output/print.js";
-import { changesUnderWay } from "../status/changes-under-way.js";
+import { byMachine, type Machine, machineState } from "../../base/cluster/by-machine.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { BrokerDescription, ClusterStatus, Quire } from "../../client/index.ts";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { interruption } from "../command-line/signals.ts";
+import { showReport, watchOption } from "../live/show-report.ts";
+import { type ConnectionArgs, connectionOptions, TIMEOUT_MS_MAX, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { durationOf } from "../options/unit-options.ts";
+import { isForPerson, paragraph, plural, print, printJson, printMessage, table } from "../output/print.ts";
+import { changesUnderWay } from "../status/changes-under-way.ts";
 import {
   criticalLines,
   criticalProblems,
   furtherCriticalLines,
   isHealthy,
   isServing,
-} from "../status/critical-problems.js";
-import { isComplete, isUnreported, metadataNote, missingInCluster } from "../status/incomplete-replicas.js";
-import { internalPartitionsNote } from "../status/internal-partitions.js";
-import { listenerAdvice, servedProtocols } from "../status/listener-status.js";
-import { type SecurityWarning, securityWarnings, warningLines } from "../status/security-warnings.js";
-import { upgradeAdvice } from "../status/upgrade-advice.js";
-import { type ClusterWait, waitForCluster } from "../status/wait-for-cluster.js";
+} from "../status/critical-problems.ts";
+import { isComplete, isUnreported, metadataNote, missingInCluster } from "../status/incomplete-replicas.ts";
+import { internalPartitionsNote } from "../status/internal-partitions.ts";
+import { listenerAdvice, servedProtocols } from "../status/listener-status.ts";
+import { type SecurityWarning, securityWarnings, warningLines } from "../status/security-warnings.ts";
+import { upgradeAdvice } from "../status/upgrade-advice.ts";
+import { type ClusterWait, waitForCluster } from "../status/wait-for-cluster.ts";
 
 const TIMEOUT_DEFAULT = "10s";
 const COMPLETE = "Every partition has a leader and all its replicas, and every replica is complete.";

@@ -1,8 +1,8 @@
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption, yesOption } from "../options/shared-options.js";
-import { paragraph, print, printJson } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption, yesOption } from "../options/shared-options.ts";
+import { paragraph, print, printJson } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
 
 export const clusterUpgradeCommand = command({
   usage: "cluster upgrade",

@@ -1,12 +1,12 @@
 import { existsSync } from "node:fs";
-import { settingNames, show } from "../../node/settings.js";
-import { settingValue } from "../../server/config/resolve.js";
-import { variableOf } from "../../server/config/settings.js";
-import { command } from "../command-line/command.js";
-import { missingNodeOptions } from "../machine/fit-heap.js";
-import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson, printMessage, table } from "../output/print.js";
+import { settingNames, show } from "../../node/settings.ts";
+import { settingValue } from "../../server/config/resolve.ts";
+import { variableOf } from "../../server/config/settings.ts";
+import { command } from "../command-line/command.ts";
+import { missingNodeOptions } from "../machine/fit-heap.ts";
+import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson, printMessage, table } from "../output/print.ts";
 
 const STORED_DEFAULTS =
   "A cluster that was upgraded keeps the defaults of its earlier release, which this list does not show.\n" +

@@ -1,12 +1,12 @@
-import { connectionNotFound, parseConnectionId } from "../../base/connections/connection-id.js";
-import { printable } from "../../base/text/fit-text.js";
-import type { ConnectionDescription } from "../../client/index.js";
-import { CLOSE_EFFECT } from "../../console/web/model/connections.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption, yesOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
-import { isAsked, isConfirmed } from "../output/prompt.js";
+import { connectionNotFound, parseConnectionId } from "../../base/connections/connection-id.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import type { ConnectionDescription } from "../../client/index.ts";
+import { CLOSE_EFFECT } from "../../console/web/model/connections.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption, yesOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
+import { isAsked, isConfirmed } from "../output/prompt.ts";
 
 export const connectionCloseCommand = command({
   usage: "connection close <id>",

@@ -1,27 +1,27 @@
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { fitText, printable } from "../../base/text/fit-text.js";
-import { formatByteRate, formatCount, formatDuration, formatRate, UNKNOWN } from "../../base/text/format.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { fitText, printable } from "../../base/text/fit-text.ts";
+import { formatByteRate, formatCount, formatDuration, formatRate, UNKNOWN } from "../../base/text/format.ts";
 import type {
   ConnectionDescription,
   ConnectionOrder,
   ConnectionPage,
   ListConnectionsOptions,
   Quire,
-} from "../../client/index.js";
+} from "../../client/index.ts";
 import {
   furtherText,
   kindText,
   missingBrokerTexts,
   sortedSubscriptions,
   subscriptionName,
-} from "../../console/web/model/connections.js";
-import { allListeners } from "../../node/settings.js";
-import { command } from "../command-line/command.js";
-import { showReport, watchOption } from "../live/show-report.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { paragraph, plural, table } from "../output/print.js";
+} from "../../console/web/model/connections.ts";
+import { allListeners } from "../../node/settings.ts";
+import { command } from "../command-line/command.ts";
+import { showReport, watchOption } from "../live/show-report.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { paragraph, plural, table } from "../output/print.ts";
 
 const ORDERS = {
   age: "age",

@@ -1,22 +1,22 @@
 import { once } from "node:events";
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import type { Consumer, Filter, Quire, ReceivedRecord } from "../../client/index.js";
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { interruption } from "../command-line/signals.js";
-import { addDecoded, type Decode, type DecodedParts, decodingWith, withDecoded } from "../lines/decoding.js";
-import { formatJsonRecord } from "../lines/json-record.js";
-import { recordFilter } from "../lines/record-filter.js";
-import { type ConnectionArgs, connectionOptions, withQuire } from "../options/connection.js";
-import { filterOf, filterOptions } from "../options/filter-options.js";
-import { OFFSET_VALUES, type OffsetOption, parseOffsetOption } from "../options/offset-option.js";
-import { partitionsOption, topicArgument } from "../options/shared-options.js";
-import { vhostOption, withTopicName } from "../options/vhost-option.js";
-import { printMessage } from "../output/print.js";
-import { ScanCounter } from "../output/scan-counter.js";
-import { filterChangeWarning } from "../status/filter-change.js";
-import { HoldUpNotice } from "../status/hold-up-notice.js";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import type { Consumer, Filter, Quire, ReceivedRecord } from "../../client/index.ts";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { interruption } from "../command-line/signals.ts";
+import { addDecoded, type Decode, type DecodedParts, decodingWith, withDecoded } from "../lines/decoding.ts";
+import { formatJsonRecord } from "../lines/json-record.ts";
+import { recordFilter } from "../lines/record-filter.ts";
+import { type ConnectionArgs, connectionOptions, withQuire } from "../options/connection.ts";
+import { filterOf, filterOptions } from "../options/filter-options.ts";
+import { OFFSET_VALUES, type OffsetOption, parseOffsetOption } from "../options/offset-option.ts";
+import { partitionsOption, topicArgument } from "../options/shared-options.ts";
+import { vhostOption, withTopicName } from "../options/vhost-option.ts";
+import { printMessage } from "../output/print.ts";
+import { ScanCounter } from "../output/scan-counter.ts";
+import { filterChangeWarning } from "../status/filter-change.ts";
+import { HoldUpNotice } from "../status/hold-up-notice.ts";
 
 export const consumeCommand = command({
   usage: "consume <topic>",

@@ -1,8 +1,8 @@
 import { once } from "node:events";
-import { METADATA_REPLICA_SET } from "../../base/ids.js";
-import { command } from "../command-line/command.js";
-import { formatJsonRecord } from "../lines/json-record.js";
-import { plural, printMessage } from "../output/print.js";
+import { METADATA_REPLICA_SET } from "../../base/ids.ts";
+import { command } from "../command-line/command.ts";
+import { formatJsonRecord } from "../lines/json-record.ts";
+import { plural, printMessage } from "../output/print.ts";
 
 export const doctorLostRecordsCommand = command({
   usage: "doctor lost-records <folder>",
@@ -22,7 +22,7 @@ export const doctorLostRecordsCommand = command({
     ["$0 produce orders --records --file lost.jsonl", "send them again"],
   ],
   async run(args) {
-    const { lossIn, readLostRecords } = await import("../../tools/doctor/lost-records.js");
+    const { lossIn, readLostRecords } = await import("../../tools/doctor/lost-records.ts");
     const { replicaSetId, topic, partition } = await lossIn(args.folder);
     if (replicaSetId === METADATA_REPLICA_SET)
       return printMessage(

@@ -1,14 +1,14 @@
-import { unreachable } from "../../base/assert.js";
-import { QuireError } from "../../base/errors.js";
-import { shellWord } from "../../base/text/shell-word.js";
-import { brokersText } from "../../tools/doctor/finding.js";
-import type { RecoveryOutcome } from "../../tools/doctor/recovery/recover.js";
-import { command } from "../command-line/command.js";
-import { deepOption, doctorCommandWith } from "../doctor/doctor-options.js";
-import { lossText } from "../doctor/loss-text.js";
-import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.js";
-import { jsonOption } from "../options/shared-options.js";
-import { paragraph, print, printJson } from "../output/print.js";
+import { unreachable } from "../../base/assert.ts";
+import { QuireError } from "../../base/errors.ts";
+import { shellWord } from "../../base/text/shell-word.ts";
+import { brokersText } from "../../tools/doctor/finding.ts";
+import type { RecoveryOutcome } from "../../tools/doctor/recovery/recover.ts";
+import { command } from "../command-line/command.ts";
+import { deepOption, doctorCommandWith } from "../doctor/doctor-options.ts";
+import { lossText } from "../doctor/loss-text.ts";
+import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { paragraph, print, printJson } from "../output/print.ts";
 
 export const doctorRecoverCommand = command({
   usage: "doctor recover",
@@ -53,7 +53,7 @@ export const doctorRecoverCommand = command({
   async run(args) {
     const lost = parseLost(args.lost);
     const { config } = await resolveBrokerSettings(args, process.env);
-    const { recover } = await import("../../tools/doctor/recovery/recover.js");
+    const { recover } = await import("../../tools/doctor/recovery/recover.ts");
     const surveyFiles = args.surveys ?? [];
     const outcome = await recover({ config, lost, surveyFiles, isDeep: args.deep, confirm: args.confirm });
     if (args.json) return printJson({ state: outcome.state, ...outcome.report });

@@ -1,9 +1,9 @@
 import { writeFile } from "node:fs/promises";
-import { QuireError } from "../../base/errors.js";
-import { command } from "../command-line/command.js";
-import { deepOption } from "../doctor/doctor-options.js";
-import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.js";
-import { paragraph, print } from "../output/print.js";
+import { QuireError } from "../../base/errors.ts";
+import { command } from "../command-line/command.ts";
+import { deepOption } from "../doctor/doctor-options.ts";
+import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.ts";
+import { paragraph, print } from "../output/print.ts";
 
 export const doctorSurveyCommand = command({
   usage: "doctor survey <file>",
@@ -18,7 +18,7 @@ export const doctorSurveyCommand = command({
   ],
   async run(args) {
     const { config } = await resolveBrokerSettings(args, process.env);
-    const { makeSurvey } = await import("../../tools/doctor/recovery/recover.js");
+    const { makeSurvey } = await import("../../tools/doctor/recovery/recover.ts");
     // A survey contains the metadata, with the hashes of passwords and tokens.
     await writeFile(args.file, await makeSurvey(config, args.deep), { mode: 0o600 }).catch(({ message }: Error) => {
       throw new QuireError(

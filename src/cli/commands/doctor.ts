@@ -1,14 +1,14 @@
-import { measureMachine } from "../../node/machine-size.js";
-import { machineBrokers } from "../../server/config/machine-brokers.js";
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { askCluster } from "../doctor/ask-cluster.js";
-import { deepOption, doctorCommandWith } from "../doctor/doctor-options.js";
-import { findingsText } from "../doctor/findings-text.js";
-import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
+import { measureMachine } from "../../node/machine-size.ts";
+import { machineBrokers } from "../../server/config/machine-brokers.ts";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { askCluster } from "../doctor/ask-cluster.ts";
+import { deepOption, doctorCommandWith } from "../doctor/doctor-options.ts";
+import { findingsText } from "../doctor/findings-text.ts";
+import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
 
 export const doctorCommand = command({
   usage: "doctor",
@@ -36,7 +36,7 @@ export const doctorCommand = command({
   async run(args) {
     const { config } = await resolveBrokerSettings(args, process.env);
     const { config: first } = await resolveBrokerSettings({ ...args, only: undefined }, process.env);
-    const { examine } = await import("../../tools/doctor/examine.js");
+    const { examine } = await import("../../tools/doctor/examine.ts");
     const examination = await examine({
       config,
       machine: machineBrokers(first),

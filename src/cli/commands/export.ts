@@ -1,8 +1,8 @@
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson, printMessage } from "../output/print.js";
-import { pendingInList } from "../status/pending-changes.js";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson, printMessage } from "../output/print.ts";
+import { pendingInList } from "../status/pending-changes.ts";
 
 export const exportCommand = command({
   usage: "export",
@@ -18,11 +18,11 @@ export const exportCommand = command({
   },
   examples: [["$0 export > cluster.yaml", "a file to edit, to keep in version control, and to apply"]],
   async run(args) {
-    const { stateKinds } = await import("../../installed/state-kinds.js");
+    const { stateKinds } = await import("../../installed/state-kinds.ts");
     if (args.schema)
-      return printJson((await import("../../tools/cluster-file/cluster-file.js")).clusterFileSchema(stateKinds));
-    const { exportCluster, exportText } = await import("../../tools/cluster-file/export-cluster.js");
-    const { leftOutOfExport } = await import("../../tools/state-kinds/left-out.js");
+      return printJson((await import("../../tools/cluster-file/cluster-file.ts")).clusterFileSchema(stateKinds));
+    const { exportCluster, exportText } = await import("../../tools/cluster-file/export-cluster.ts");
+    const { leftOutOfExport } = await import("../../tools/state-kinds/left-out.ts");
     const [exported, leftOut, pending] = await withQuire(args, (quire) =>
       Promise.all([
         exportCluster(quire, stateKinds),

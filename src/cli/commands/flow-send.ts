@@ -1,11 +1,11 @@
-import type { FlowResult } from "../../client/index.js";
-import { formatPlace } from "../../console/web/model/queues.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { readJsonFile } from "../options/read-json-file.js";
-import { jsonOption } from "../options/shared-options.js";
-import { plural, print, printJson } from "../output/print.js";
-import { flowOfJson } from "../queues/flow-of-json.js";
+import type { FlowResult } from "../../client/index.ts";
+import { formatPlace } from "../../console/web/model/queues.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { readJsonFile } from "../options/read-json-file.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { plural, print, printJson } from "../output/print.ts";
+import { flowOfJson } from "../queues/flow-of-json.ts";
 
 const WORDS = {
   content: "a flow as JSON",

@@ -1,14 +1,14 @@
-import { QuireError } from "../../base/errors.js";
-import { printable } from "../../base/text/fit-text.js";
-import type { FlowDescription } from "../../client/index.js";
-import { formatPlace } from "../../console/web/model/queues.js";
-import { command } from "../command-line/command.js";
-import { showReport, watchOption } from "../live/show-report.js";
-import { connectionOptions } from "../options/connection.js";
-import { jobOf, whichJobOptions } from "../options/job-options.js";
-import { jsonOption } from "../options/shared-options.js";
-import { table } from "../output/print.js";
-import { findQueue, queueArgument, queueTitle, queueTopicOption, queueWords } from "../queues/find-queue.js";
+import { QuireError } from "../../base/errors.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import type { FlowDescription } from "../../client/index.ts";
+import { formatPlace } from "../../console/web/model/queues.ts";
+import { command } from "../command-line/command.ts";
+import { showReport, watchOption } from "../live/show-report.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jobOf, whichJobOptions } from "../options/job-options.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { table } from "../output/print.ts";
+import { findQueue, queueArgument, queueTitle, queueTopicOption, queueWords } from "../queues/find-queue.ts";
 
 export const flowShowCommand = command({
   usage: "flow show <group>",

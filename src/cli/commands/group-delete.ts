@@ -1,11 +1,11 @@
-import { printable } from "../../base/text/fit-text.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { groupArgument, jsonOption, yesOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
-import { rethrowWithQueueHint } from "../queues/find-queue.js";
-import { kafkaOption, noteKafkaGroup } from "../status/kafka-group.js";
+import { printable } from "../../base/text/fit-text.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { groupArgument, jsonOption, yesOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
+import { rethrowWithQueueHint } from "../queues/find-queue.ts";
+import { kafkaOption, noteKafkaGroup } from "../status/kafka-group.ts";
 
 export const groupDeleteCommand = command({
   usage: "group delete <group>",

@@ -1,10 +1,10 @@
-import type { GroupSummary } from "../../client/index.js";
-import { command } from "../command-line/command.js";
-import { showReport, watchOption } from "../live/show-report.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption, prefixOption } from "../options/shared-options.js";
-import { table } from "../output/print.js";
-import { kindOf, strategyOf } from "../status/kafka-group.js";
+import type { GroupSummary } from "../../client/index.ts";
+import { command } from "../command-line/command.ts";
+import { showReport, watchOption } from "../live/show-report.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption, prefixOption } from "../options/shared-options.ts";
+import { table } from "../output/print.ts";
+import { kindOf, strategyOf } from "../status/kafka-group.ts";
 
 export const groupListCommand = command({
   usage: "group list",

@@ -1,13 +1,13 @@
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import type { ResetGroupOptions } from "../../client/index.js";
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { OFFSET_VALUES, parseOffsetOption } from "../options/offset-option.js";
-import { dryRunOption, jsonOption } from "../options/shared-options.js";
-import { print, printJson, table } from "../output/print.js";
-import { kafkaOption, noteKafkaGroup } from "../status/kafka-group.js";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import type { ResetGroupOptions } from "../../client/index.ts";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { OFFSET_VALUES, parseOffsetOption } from "../options/offset-option.ts";
+import { dryRunOption, jsonOption } from "../options/shared-options.ts";
+import { print, printJson, table } from "../output/print.ts";
+import { kafkaOption, noteKafkaGroup } from "../status/kafka-group.ts";
 
 export const groupResetCommand = command({
   usage: "group reset <group>",

@@ -1,8 +1,8 @@
-import { machineBrokers } from "../../server/config/machine-brokers.js";
-import { command } from "../command-line/command.js";
-import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.js";
-import { print } from "../output/print.js";
-import { askProbe } from "../status/ask-probe.js";
+import { machineBrokers } from "../../server/config/machine-brokers.ts";
+import { command } from "../command-line/command.ts";
+import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.ts";
+import { print } from "../output/print.ts";
+import { askProbe } from "../status/ask-probe.ts";
 
 const PROBES = { live: "/livez", ready: "/readyz", complete: "/completez" } as const;
 /** The settings are accepted because the broker may have got its own as flags. `quire server --help` lists them. */

@@ -1,15 +1,15 @@
-import { REBUILD_AFTER_MS } from "../../base/limits.js";
-import { checkPortBase, PORT_BASE } from "../../tools/local-cluster/port-base.js";
-import { folderOption } from "../certs/certificate-options.js";
-import { writtenTable } from "../certs/print-written.js";
-import { command } from "../command-line/command.js";
-import { planCluster } from "../init/cluster-plan.js";
-import { nextSteps } from "../init/next-steps.js";
-import { writeCluster } from "../init/write-cluster.js";
-import { durationWithin } from "../options/job-options.js";
-import { chosenListeners, listenerOptions } from "../options/listener-options.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
+import { REBUILD_AFTER_MS } from "../../base/limits.ts";
+import { checkPortBase, PORT_BASE } from "../../tools/local-cluster/port-base.ts";
+import { folderOption } from "../certs/certificate-options.ts";
+import { writtenTable } from "../certs/print-written.ts";
+import { command } from "../command-line/command.ts";
+import { planCluster } from "../init/cluster-plan.ts";
+import { nextSteps } from "../init/next-steps.ts";
+import { writeCluster } from "../init/write-cluster.ts";
+import { durationWithin } from "../options/job-options.ts";
+import { chosenListeners, listenerOptions } from "../options/listener-options.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
 
 export const initCommand = command({
   usage: "init <hosts..>",

@@ -1,9 +1,9 @@
 import { hostname } from "node:os";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { ifGiven } from "../../base/if-given.js";
-import type { Quire, TokenDescription } from "../../client/index.js";
-import { lifetimeMsOf } from "../access/access-options.js";
-import { formatValidity } from "../access/access-output.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { ifGiven } from "../../base/if-given.ts";
+import type { Quire, TokenDescription } from "../../client/index.ts";
+import { lifetimeMsOf } from "../access/access-options.ts";
+import { formatValidity } from "../access/access-output.ts";
 import {
   type ChosenCluster,
   type ClusterFlags,
@@ -11,14 +11,14 @@ import {
   givenBrokers,
   hasCredential,
   isProfileFor,
-} from "../access/choose-cluster.js";
-import { changeProfile, type Profile, readProfile } from "../access/profile.js";
-import { readPassword } from "../access/read-password.js";
-import { revokeStoredToken } from "../access/revoke-stored-token.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, tlsOptions, withConnection } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson, printMessage } from "../output/print.js";
+} from "../access/choose-cluster.ts";
+import { changeProfile, type Profile, readProfile } from "../access/profile.ts";
+import { readPassword } from "../access/read-password.ts";
+import { revokeStoredToken } from "../access/revoke-stored-token.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, tlsOptions, withConnection } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson, printMessage } from "../output/print.ts";
 
 export const loginCommand = command({
   usage: "login [user]",

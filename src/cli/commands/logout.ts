@@ -1,10 +1,10 @@
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { changeProfile, readProfile } from "../access/profile.js";
-import { revokeStoredToken } from "../access/revoke-stored-token.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { changeProfile, readProfile } from "../access/profile.ts";
+import { revokeStoredToken } from "../access/revoke-stored-token.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
 
 export const logoutCommand = command({
   usage: "logout",

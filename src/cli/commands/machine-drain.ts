@@ -1,12 +1,12 @@
-import { shellWord } from "../../base/text/shell-word.js";
-import type { BrokerProgress } from "../../client/index.js";
-import { command } from "../command-line/command.js";
-import { checkDrained, drainText, followDrain } from "../moves/drain.js";
-import { findMachine, machineArgument, machineText } from "../moves/find-machine.js";
-import { waitingConnectionOptions, waitOption } from "../moves/move-options.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { paragraph, print, printJson } from "../output/print.js";
+import { shellWord } from "../../base/text/shell-word.ts";
+import type { BrokerProgress } from "../../client/index.ts";
+import { command } from "../command-line/command.ts";
+import { checkDrained, drainText, followDrain } from "../moves/drain.ts";
+import { findMachine, machineArgument, machineText } from "../moves/find-machine.ts";
+import { waitingConnectionOptions, waitOption } from "../moves/move-options.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { paragraph, print, printJson } from "../output/print.ts";
 
 export const machineDrainCommand = command({
   usage: "machine drain <machine>",

@@ -1,8 +1,8 @@
-import { command } from "../command-line/command.js";
-import { machineArgument } from "../moves/find-machine.js";
-import { removalOptions, throttleFrom } from "../moves/move-options.js";
-import { removeMachine } from "../moves/remove-machine.js";
-import { withQuire } from "../options/connection.js";
+import { command } from "../command-line/command.ts";
+import { machineArgument } from "../moves/find-machine.ts";
+import { removalOptions, throttleFrom } from "../moves/move-options.ts";
+import { removeMachine } from "../moves/remove-machine.ts";
+import { withQuire } from "../options/connection.ts";
 
 export const machineRemoveCommand = command({
   usage: "machine remove <machine>",

@@ -1,23 +1,23 @@
-import { splitAddresses } from "../../base/broker-address.js";
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import { printable } from "../../base/text/fit-text.js";
-import type { Quire } from "../../client/index.js";
-import { Findings } from "../../tools/mirror/findings.js";
-import { Mirror } from "../../tools/mirror/mirror.js";
-import type { MirrorSource } from "../../tools/mirror/mirror-source.js";
-import { quireSource } from "../../tools/mirror/quire-source.js";
-import { topicChoice } from "../../tools/mirror/topic-choice.js";
-import { command } from "../command-line/command.js";
-import { withoutMark } from "../command-line/operands.js";
-import { interruption, onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
-import { endedOrAborted } from "../live/ended-or-aborted.js";
-import { sideConnection, withSide } from "../mirror/mirror-connection.js";
-import { runMirror } from "../mirror/run-mirror.js";
-import { behavesAsBefore } from "../options/compatibility.js";
-import { timeoutMs } from "../options/connection.js";
-import { durationOf } from "../options/unit-options.js";
-import { printMessage } from "../output/print.js";
+import { splitAddresses } from "../../base/broker-address.ts";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import type { Quire } from "../../client/index.ts";
+import { Findings } from "../../tools/mirror/findings.ts";
+import { Mirror } from "../../tools/mirror/mirror.ts";
+import type { MirrorSource } from "../../tools/mirror/mirror-source.ts";
+import { quireSource } from "../../tools/mirror/quire-source.ts";
+import { topicChoice } from "../../tools/mirror/topic-choice.ts";
+import { command } from "../command-line/command.ts";
+import { withoutMark } from "../command-line/operands.ts";
+import { interruption, onStopSignal, surviveClosedOutput } from "../command-line/signals.ts";
+import { endedOrAborted } from "../live/ended-or-aborted.ts";
+import { sideConnection, withSide } from "../mirror/mirror-connection.ts";
+import { runMirror } from "../mirror/run-mirror.ts";
+import { behavesAsBefore } from "../options/compatibility.ts";
+import { timeoutMs } from "../options/connection.ts";
+import { durationOf } from "../options/unit-options.ts";
+import { printMessage } from "../output/print.ts";
 
 const INTERVAL_MS_MIN = 100;
 const INTERVAL_MS_MAX = 3_600_000;
@@ -149,7 +149,7 @@ export const mirrorCommand = command({
       });
       await runMirror(mirror, { once, json, intervalMs, signal });
     };
-    const { stateKinds, loadKafkaSource } = await import("../../installed/state-kinds.js");
+    const { stateKinds, loadKafkaSource } = await import("../../installed/state-kinds.ts");
     const limits = { timeout, signal };
     const fromQuire = (): Promise<void> =>
       withSide("source", from, limits, (source) =>

@@ -1,9 +1,9 @@
-import { QuireError } from "../../base/errors.js";
-import { command } from "../command-line/command.js";
-import { selectionFrom, selectionOptions } from "../moves/move-options.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { paragraph, plural, print, printJson } from "../output/print.js";
+import { QuireError } from "../../base/errors.ts";
+import { command } from "../command-line/command.ts";
+import { selectionFrom, selectionOptions } from "../moves/move-options.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { paragraph, plural, print, printJson } from "../output/print.ts";
 
 const CONTINUING =
   "they are nearly complete, change the number of replicas, or empty a leaving broker. " +

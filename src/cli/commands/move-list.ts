@@ -1,14 +1,14 @@
-import { QuireError } from "../../base/errors.js";
-import { formatBytes, formatCount } from "../../base/text/format.js";
-import type { MoveList, Quire } from "../../client/index.js";
-import { command } from "../command-line/command.js";
-import { showReport, watchOption } from "../live/show-report.js";
-import { followMoves } from "../moves/follow.js";
-import { selectionFrom, selectionOptions, waitingConnectionOptions } from "../moves/move-options.js";
-import { throttleText } from "../moves/plan-text.js";
-import { jsonOption } from "../options/shared-options.js";
-import { paragraph, plural, table } from "../output/print.js";
-import { partitionCell } from "../output/served-queue-text.js";
+import { QuireError } from "../../base/errors.ts";
+import { formatBytes, formatCount } from "../../base/text/format.ts";
+import type { MoveList, Quire } from "../../client/index.ts";
+import { command } from "../command-line/command.ts";
+import { showReport, watchOption } from "../live/show-report.ts";
+import { followMoves } from "../moves/follow.ts";
+import { selectionFrom, selectionOptions, waitingConnectionOptions } from "../moves/move-options.ts";
+import { throttleText } from "../moves/plan-text.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { paragraph, plural, table } from "../output/print.ts";
+import { partitionCell } from "../output/served-queue-text.ts";
 
 export const moveListCommand = command({
   usage: "move list",

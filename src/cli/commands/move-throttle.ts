@@ -1,9 +1,9 @@
-import { command } from "../command-line/command.js";
-import { rateFrom } from "../moves/move-options.js";
-import { throttleText } from "../moves/plan-text.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
+import { command } from "../command-line/command.ts";
+import { rateFrom } from "../moves/move-options.ts";
+import { throttleText } from "../moves/plan-text.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
 
 export const moveThrottleCommand = command({
   usage: "move throttle <rate>",

@@ -1,11 +1,11 @@
-import { QuireError } from "../../base/errors.js";
-import { command } from "../command-line/command.js";
-import { approvePlan, estimateFor } from "../moves/approve-plan.js";
-import { followMoves, noteObstacles } from "../moves/follow.js";
-import { nodeIdFrom, planOptions, throttleFrom } from "../moves/move-options.js";
-import { withQuire } from "../options/connection.js";
-import { topicArgument } from "../options/shared-options.js";
-import { paragraph, print, printJson } from "../output/print.js";
+import { QuireError } from "../../base/errors.ts";
+import { command } from "../command-line/command.ts";
+import { approvePlan, estimateFor } from "../moves/approve-plan.ts";
+import { followMoves, noteObstacles } from "../moves/follow.ts";
+import { nodeIdFrom, planOptions, throttleFrom } from "../moves/move-options.ts";
+import { withQuire } from "../options/connection.ts";
+import { topicArgument } from "../options/shared-options.ts";
+import { paragraph, print, printJson } from "../output/print.ts";
 
 export const partitionMoveCommand = command({
   usage: "partition move <topic>",

@@ -1,24 +1,24 @@
 import { constants, createReadStream, fstatSync, openSync, statSync } from "node:fs";
 import { Socket } from "node:net";
 import type { Readable } from "node:stream";
-import { QuireError } from "../../base/errors.js";
-import { ifGiven } from "../../base/if-given.js";
-import { queueLimits } from "../../base/limits.js";
-import { systemClock } from "../../base/system-ports.js";
-import { formatBytes } from "../../base/text/exact-units.js";
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { interruption } from "../command-line/signals.js";
-import { readInput } from "../documents/read-input.js";
-import { LineSender, type LineSenderOptions } from "../lines/line-sender.js";
-import type { LineFormat } from "../lines/parse-line.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { inputChoicesOf, inputOptions } from "../options/input-options.js";
-import { durationWithin, priorityOf, priorityOption } from "../options/job-options.js";
-import { sendJobOptions, sendJobOptionsOf } from "../options/send-job-options.js";
-import { compressionOption, jsonOption, topicArgument } from "../options/shared-options.js";
-import { plural, printJson, printMessage } from "../output/print.js";
-import type { ProgressBar } from "../output/progress-bar.js";
+import { QuireError } from "../../base/errors.ts";
+import { ifGiven } from "../../base/if-given.ts";
+import { queueLimits } from "../../base/limits.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { formatBytes } from "../../base/text/exact-units.ts";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { interruption } from "../command-line/signals.ts";
+import { readInput } from "../documents/read-input.ts";
+import { LineSender, type LineSenderOptions } from "../lines/line-sender.ts";
+import type { LineFormat } from "../lines/parse-line.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { inputChoicesOf, inputOptions } from "../options/input-options.ts";
+import { durationWithin, priorityOf, priorityOption } from "../options/job-options.ts";
+import { sendJobOptions, sendJobOptionsOf } from "../options/send-job-options.ts";
+import { compressionOption, jsonOption, topicArgument } from "../options/shared-options.ts";
+import { plural, printJson, printMessage } from "../output/print.ts";
+import type { ProgressBar } from "../output/progress-bar.ts";
 
 export const produceCommand = command({
   usage: "produce <topic>",
@@ -122,7 +122,7 @@ export const produceCommand = command({
         onChecked,
       });
     if (args["dry-run"]) return await printValues(source, { format, read }, interrupted);
-    const { showProgressBar } = await import("../output/progress-bar.js");
+    const { showProgressBar } = await import("../output/progress-bar.ts");
     let startMs = 0;
     const progress = showProgressBar(source.name);
     try {
@@ -209,7 +209,7 @@ function lineFormat(
 
 /** @throws QuireError INVALID_FIELD */
 async function inputEncoding(name: string, format: LineFormat): Promise<string> {
-  if (name.toLowerCase() !== "binary") return (await import("../../server/config/decoder.js")).encodingNamed(name);
+  if (name.toLowerCase() !== "binary") return (await import("../../server/config/decoder.ts")).encodingNamed(name);
   if (format.kind === "field" || format.kind === "record") {
     throw new QuireError("INVALID_FIELD", "the lines are JSON, which is text; leave out --encoding binary");
   }

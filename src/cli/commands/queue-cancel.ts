@@ -1,13 +1,13 @@
-import { printable } from "../../base/text/fit-text.js";
-import { formatPlace } from "../../console/web/model/queues.js";
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { connectionOptions } from "../options/connection.js";
-import { jobOf, whichJobOptions } from "../options/job-options.js";
-import { jsonOption, yesOption } from "../options/shared-options.js";
-import { print, printJson, printMessage } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
-import { queueArgument, queueTitle, queueTopicOption, typedName, withQueue } from "../queues/find-queue.js";
+import { printable } from "../../base/text/fit-text.ts";
+import { formatPlace } from "../../console/web/model/queues.ts";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jobOf, whichJobOptions } from "../options/job-options.ts";
+import { jsonOption, yesOption } from "../options/shared-options.ts";
+import { print, printJson, printMessage } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
+import { queueArgument, queueTitle, queueTopicOption, typedName, withQueue } from "../queues/find-queue.ts";
 
 export const queueCancelCommand = command({
   usage: "queue cancel <group>",

@@ -1,12 +1,12 @@
-import { QuireError } from "../../base/errors.js";
-import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.js";
-import { queueSettingRows } from "../../console/web/model/queues.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { checkQueueChange, namedQueueSettings, queueSettingOptions } from "../options/queue-settings.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson, table } from "../output/print.js";
-import { queueArgument, queueTitle, queueWords } from "../queues/find-queue.js";
+import { QuireError } from "../../base/errors.ts";
+import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.ts";
+import { queueSettingRows } from "../../console/web/model/queues.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { checkQueueChange, namedQueueSettings, queueSettingOptions } from "../options/queue-settings.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson, table } from "../output/print.ts";
+import { queueArgument, queueTitle, queueWords } from "../queues/find-queue.ts";
 
 const { "remove-filter": _, ...settingOptions } = queueSettingOptions;
 const DEFAULT_DELAYS = {

@@ -1,12 +1,12 @@
-import { countedJobs } from "../../console/web/model/queues.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption, yesOption } from "../options/shared-options.js";
-import { plural, print, printJson } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
-import { deadLetterChoice, deadLetterOptions, reportMissing } from "../queues/dead-letter-choice.js";
-import { queueArgument, queueTitle, queueTopicOption, queueWords, typedName, withQueue } from "../queues/find-queue.js";
-import { mayBePartial } from "../queues/partial-change.js";
+import { countedJobs } from "../../console/web/model/queues.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption, yesOption } from "../options/shared-options.ts";
+import { plural, print, printJson } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
+import { deadLetterChoice, deadLetterOptions, reportMissing } from "../queues/dead-letter-choice.ts";
+import { queueArgument, queueTitle, queueTopicOption, queueWords, typedName, withQueue } from "../queues/find-queue.ts";
+import { mayBePartial } from "../queues/partial-change.ts";
 
 export const queueDeadDiscardCommand = command({
   usage: "queue dead discard <group>",

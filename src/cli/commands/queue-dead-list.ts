@@ -1,6 +1,6 @@
-import { command } from "../command-line/command.js";
-import { queueArgument } from "../queues/find-queue.js";
-import { jobListOptions, showJobs } from "../queues/show-jobs.js";
+import { command } from "../command-line/command.ts";
+import { queueArgument } from "../queues/find-queue.ts";
+import { jobListOptions, showJobs } from "../queues/show-jobs.ts";
 
 export const queueDeadListCommand = command({
   usage: "queue dead list <group>",

@@ -1,10 +1,10 @@
-import { command } from "../command-line/command.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { plural, print, printJson } from "../output/print.js";
-import { deadLetterChoice, deadLetterOptions, reportMissing } from "../queues/dead-letter-choice.js";
-import { queueArgument, queueTitle, queueTopicOption, queueWords, withQueue } from "../queues/find-queue.js";
-import { mayBePartial } from "../queues/partial-change.js";
+import { command } from "../command-line/command.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { plural, print, printJson } from "../output/print.ts";
+import { deadLetterChoice, deadLetterOptions, reportMissing } from "../queues/dead-letter-choice.ts";
+import { queueArgument, queueTitle, queueTopicOption, queueWords, withQueue } from "../queues/find-queue.ts";
+import { mayBePartial } from "../queues/partial-change.ts";
 
 export const queueDeadRetryCommand = command({
   usage: "queue dead retry <group>",

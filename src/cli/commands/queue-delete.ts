@@ -1,11 +1,11 @@
-import { partInUse } from "../../base/queues/served-queue-guards.js";
-import { countedJobs } from "../../console/web/model/queues.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption, yesOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
-import { queueArgument, queueTitle, queueTopicOption, withQueue } from "../queues/find-queue.js";
+import { partInUse } from "../../base/queues/served-queue-guards.ts";
+import { countedJobs } from "../../console/web/model/queues.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption, yesOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
+import { queueArgument, queueTitle, queueTopicOption, withQueue } from "../queues/find-queue.ts";
 
 export const queueDeleteCommand = command({
   usage: "queue delete <group>",

@@ -1,7 +1,7 @@
-import { abandonTimeOf, isAbandonable } from "../../base/queues/abandonment-rules.js";
-import { JOB_STATES } from "../../base/queues/job-states.js";
-import { formatDuration } from "../../base/text/exact-units.js";
-import type { QueueDescription } from "../../client/index.js";
+import { abandonTimeOf, isAbandonable } from "../../base/queues/abandonment-rules.ts";
+import { JOB_STATES } from "../../base/queues/job-states.ts";
+import { formatDuration } from "../../base/text/exact-units.ts";
+import type { QueueDescription } from "../../client/index.ts";
 import {
   formatOldest,
   formatReported,
@@ -10,15 +10,15 @@ import {
   queueSettingRows,
   queueTotalRows,
   queueWaitNotes,
-} from "../../console/web/model/queues.js";
-import { command } from "../command-line/command.js";
-import { showReport, watchOption } from "../live/show-report.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { plural, properties, table } from "../output/print.js";
-import { withServedQueueRow } from "../output/served-queue-text.js";
-import { findQueue, queueArgument, queueTopicOption, queueWords } from "../queues/find-queue.js";
-import { blockedReaderLines } from "../status/security-warnings.js";
+} from "../../console/web/model/queues.ts";
+import { command } from "../command-line/command.ts";
+import { showReport, watchOption } from "../live/show-report.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { plural, properties, table } from "../output/print.ts";
+import { withServedQueueRow } from "../output/served-queue-text.ts";
+import { findQueue, queueArgument, queueTopicOption, queueWords } from "../queues/find-queue.ts";
+import { blockedReaderLines } from "../status/security-warnings.ts";
 
 export const queueDescribeCommand = command({
   usage: "queue describe <group>",

@@ -1,11 +1,11 @@
-import { countedJobs } from "../../console/web/model/queues.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption, yesOption } from "../options/shared-options.js";
-import { plural, print, printJson } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
-import { queueArgument, queueTitle, queueTopicOption, typedName, withQueue } from "../queues/find-queue.js";
-import { mayBePartial } from "../queues/partial-change.js";
+import { countedJobs } from "../../console/web/model/queues.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption, yesOption } from "../options/shared-options.ts";
+import { plural, print, printJson } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
+import { queueArgument, queueTitle, queueTopicOption, typedName, withQueue } from "../queues/find-queue.ts";
+import { mayBePartial } from "../queues/partial-change.ts";
 
 export const queueDrainCommand = command({
   usage: "queue drain <group>",

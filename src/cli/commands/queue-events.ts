@@ -1,13 +1,13 @@
 import { once } from "node:events";
-import { printable } from "../../base/text/fit-text.js";
-import type { JobEvent } from "../../client/index.js";
-import { formatInstant, formatShare } from "../../console/web/model/format.js";
-import { formatFromNow, formatPlace } from "../../console/web/model/queues.js";
-import { command } from "../command-line/command.js";
-import { untilInterrupted } from "../live/until-interrupted.js";
-import { connectionOptions } from "../options/connection.js";
-import { plural, printMessage } from "../output/print.js";
-import { findQueue, queueArgument, queueTitle, queueTopicOption } from "../queues/find-queue.js";
+import { printable } from "../../base/text/fit-text.ts";
+import type { JobEvent } from "../../client/index.ts";
+import { formatInstant, formatShare } from "../../console/web/model/format.ts";
+import { formatFromNow, formatPlace } from "../../console/web/model/queues.ts";
+import { command } from "../command-line/command.ts";
+import { untilInterrupted } from "../live/until-interrupted.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { plural, printMessage } from "../output/print.ts";
+import { findQueue, queueArgument, queueTitle, queueTopicOption } from "../queues/find-queue.ts";
 
 const KINDS = [
   "waiting",

@@ -1,19 +1,19 @@
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import { printable } from "../../base/text/fit-text.js";
-import { DELAY_MS_MAX } from "../../base/waiting.js";
-import type { JobDetails } from "../../client/index.js";
-import { formatShare } from "../../console/web/model/format.js";
-import { formatFromNow, formatPlace } from "../../console/web/model/queues.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions } from "../options/connection.js";
-import { durationWithin, jobOf, whichJobOptions } from "../options/job-options.js";
-import { jsonOption } from "../options/shared-options.js";
-import { jsonTextWith } from "../output/json-text-with.js";
-import { jsonText, print, properties } from "../output/print.js";
-import { queueArgument, queueTitle, queueTopicOption, queueWords, withQueue } from "../queues/find-queue.js";
-import { bytesCell } from "../queues/previews.js";
-import { jsonOf } from "../queues/show-jobs.js";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import { DELAY_MS_MAX } from "../../base/waiting.ts";
+import type { JobDetails } from "../../client/index.ts";
+import { formatShare } from "../../console/web/model/format.ts";
+import { formatFromNow, formatPlace } from "../../console/web/model/queues.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { durationWithin, jobOf, whichJobOptions } from "../options/job-options.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { jsonTextWith } from "../output/json-text-with.ts";
+import { jsonText, print, properties } from "../output/print.ts";
+import { queueArgument, queueTitle, queueTopicOption, queueWords, withQueue } from "../queues/find-queue.ts";
+import { bytesCell } from "../queues/previews.ts";
+import { jsonOf } from "../queues/show-jobs.ts";
 
 const PREVIEW_WIDTH = 100;
 

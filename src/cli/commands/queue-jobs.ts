@@ -1,7 +1,7 @@
-import { JOB_STATES } from "../../base/queues/job-states.js";
-import { command } from "../command-line/command.js";
-import { queueArgument } from "../queues/find-queue.js";
-import { jobListOptions, showJobs } from "../queues/show-jobs.js";
+import { JOB_STATES } from "../../base/queues/job-states.ts";
+import { command } from "../command-line/command.ts";
+import { queueArgument } from "../queues/find-queue.ts";
+import { jobListOptions, showJobs } from "../queues/show-jobs.ts";
 
 export const queueJobsCommand = command({
   usage: "queue jobs <group>",

@@ -1,16 +1,16 @@
-import { ifGiven } from "../../base/if-given.js";
-import { JOB_STATES } from "../../base/queues/job-states.js";
-import { shownKind } from "../../base/topics/display-name.js";
-import type { QueueDescription } from "../../client/index.js";
-import { formatOldest, formatReported, formatWorkers, queueCondition } from "../../console/web/model/queues.js";
-import { command } from "../command-line/command.js";
-import { showReport, watchOption } from "../live/show-report.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption, prefixOption } from "../options/shared-options.js";
-import { isForPerson, table } from "../output/print.js";
-import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.js";
-import { sortedByName } from "../output/sorted-by-name.js";
-import { typedName } from "../queues/find-queue.js";
+import { ifGiven } from "../../base/if-given.ts";
+import { JOB_STATES } from "../../base/queues/job-states.ts";
+import { shownKind } from "../../base/topics/display-name.ts";
+import type { QueueDescription } from "../../client/index.ts";
+import { formatOldest, formatReported, formatWorkers, queueCondition } from "../../console/web/model/queues.ts";
+import { command } from "../command-line/command.ts";
+import { showReport, watchOption } from "../live/show-report.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption, prefixOption } from "../options/shared-options.ts";
+import { isForPerson, table } from "../output/print.ts";
+import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.ts";
+import { sortedByName } from "../output/sorted-by-name.ts";
+import { typedName } from "../queues/find-queue.ts";
 
 export const queueListCommand = command({
   usage: "queue list",

@@ -1,8 +1,8 @@
-import { command } from "../command-line/command.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
-import { queueArgument, queueSubject, queueTopicOption, queueWords, withQueue } from "../queues/find-queue.js";
+import { command } from "../command-line/command.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
+import { queueArgument, queueSubject, queueTopicOption, queueWords, withQueue } from "../queues/find-queue.ts";
 
 export const queuePauseCommand = command({
   usage: "queue pause <group>",

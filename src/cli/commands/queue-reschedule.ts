@@ -1,16 +1,16 @@
-import { QuireError } from "../../base/errors.js";
-import { queueLimits } from "../../base/limits.js";
-import { printable } from "../../base/text/fit-text.js";
-import type { JobPlace, QueueSummary } from "../../client/index.js";
-import { formatPlace } from "../../console/web/model/queues.js";
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { connectionOptions } from "../options/connection.js";
-import { durationWithin, jobOf, whichJobOptions } from "../options/job-options.js";
-import { parseTime } from "../options/parse-time.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson, printMessage } from "../output/print.js";
-import { queueArgument, queueTitle, queueTopicOption, withQueue } from "../queues/find-queue.js";
+import { QuireError } from "../../base/errors.ts";
+import { queueLimits } from "../../base/limits.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import type { JobPlace, QueueSummary } from "../../client/index.ts";
+import { formatPlace } from "../../console/web/model/queues.ts";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { durationWithin, jobOf, whichJobOptions } from "../options/job-options.ts";
+import { parseTime } from "../options/parse-time.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson, printMessage } from "../output/print.ts";
+import { queueArgument, queueTitle, queueTopicOption, withQueue } from "../queues/find-queue.ts";
 
 const options = { ...whichJobOptions, ...queueTopicOption, ...jsonOption, ...connectionOptions };
 

@@ -1,13 +1,13 @@
-import type { QueueSummary } from "../../client/index.js";
-import { queueSettingRows } from "../../console/web/model/queues.js";
-import { queueLosses } from "../../tools/cluster-file/risks/queue-losses.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions } from "../options/connection.js";
-import { checkQueueChange, queueSettingOptions, queueSettingsFrom } from "../options/queue-settings.js";
-import { jsonOption, yesOption } from "../options/shared-options.js";
-import { print, printJson, table } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
-import { queueArgument, queueSubject, queueTopicOption, typedName, withQueue } from "../queues/find-queue.js";
+import type { QueueSummary } from "../../client/index.ts";
+import { queueSettingRows } from "../../console/web/model/queues.ts";
+import { queueLosses } from "../../tools/cluster-file/risks/queue-losses.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { checkQueueChange, queueSettingOptions, queueSettingsFrom } from "../options/queue-settings.ts";
+import { jsonOption, yesOption } from "../options/shared-options.ts";
+import { print, printJson, table } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
+import { queueArgument, queueSubject, queueTopicOption, typedName, withQueue } from "../queues/find-queue.ts";
 
 export const queueUpdateCommand = command({
   usage: "queue update <group>",

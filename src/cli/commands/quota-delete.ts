@@ -1,9 +1,9 @@
-import { quotaHolderOf, quotaHolderOptions } from "../access/access-options.js";
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
+import { quotaHolderOf, quotaHolderOptions } from "../access/access-options.ts";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
 
 export const quotaDeleteCommand = command({
   usage: "quota delete",

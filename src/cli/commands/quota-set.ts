@@ -1,11 +1,11 @@
-import { QuireError } from "../../base/errors.js";
-import { quotaHolderOf, quotaHolderOptions } from "../access/access-options.js";
-import { quotasTable } from "../access/access-output.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { sizeOf } from "../options/unit-options.js";
-import { print, printJson } from "../output/print.js";
+import { QuireError } from "../../base/errors.ts";
+import { quotaHolderOf, quotaHolderOptions } from "../access/access-options.ts";
+import { quotasTable } from "../access/access-output.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { sizeOf } from "../options/unit-options.ts";
+import { print, printJson } from "../output/print.ts";
 
 export const quotaSetCommand = command({
   usage: "quota set",

@@ -1,18 +1,18 @@
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import { formatBytes, formatCount } from "../../base/text/format.js";
-import type { Quire } from "../../client/index.js";
-import type { RestoreChoices } from "../../tools/backup/restore-plan.js";
-import { destinationArgument, openStore, storeOptions } from "../backup/open-store.js";
-import { command } from "../command-line/command.js";
-import { interruption } from "../command-line/signals.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { parseOffsetOption } from "../options/offset-option.js";
-import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.js";
-import { refuseBareTime, retentionFrom } from "../options/topic-settings.js";
-import { paragraph, plural, print, printJson, printMessage } from "../output/print.js";
-import { showProgressBar } from "../output/progress-bar.js";
-import { isConfirmed } from "../output/prompt.js";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { formatBytes, formatCount } from "../../base/text/format.ts";
+import type { Quire } from "../../client/index.ts";
+import type { RestoreChoices } from "../../tools/backup/restore-plan.ts";
+import { destinationArgument, openStore, storeOptions } from "../backup/open-store.ts";
+import { command } from "../command-line/command.ts";
+import { interruption } from "../command-line/signals.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { parseOffsetOption } from "../options/offset-option.ts";
+import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.ts";
+import { refuseBareTime, retentionFrom } from "../options/topic-settings.ts";
+import { paragraph, plural, print, printJson, printMessage } from "../output/print.ts";
+import { showProgressBar } from "../output/progress-bar.ts";
+import { isConfirmed } from "../output/prompt.ts";
 
 const TIME_VALUES = "an age (15m), or a time (2026-01-31T08:00Z; without Z in local time; or @ and ms since 1970)";
 
@@ -91,7 +91,7 @@ export const restoreCommand = command({
     if (args.destination === undefined) {
       refuseBareTime("retention-time", args["retention-time"]);
       const retention = retentionFrom(args);
-      const { runAttach } = await import("../backup/run-attach.js");
+      const { runAttach } = await import("../backup/run-attach.ts");
       return await withQuire(args, (quire: Quire) =>
         runAttach(quire, { ...choices, retention, takesOver: args["take-over"] }, args),
       );
@@ -105,19 +105,19 @@ export const restoreCommand = command({
       { runRestore },
       { leftOutOfRestore },
     ] = await Promise.all([
-      import("../../tools/backup/destination.js"),
-      import("../../tools/backup/restore-point.js"),
-      import("../../tools/backup/restore-plan.js"),
-      import("../backup/plan-text.js"),
-      import("../../tools/backup/run-restore.js"),
-      import("../../tools/state-kinds/left-out.js"),
+      import("../../tools/backup/destination.ts"),
+      import("../../tools/backup/restore-point.ts"),
+      import("../../tools/backup/restore-plan.ts"),
+      import("../backup/plan-text.ts"),
+      import("../../tools/backup/run-restore.ts"),
+      import("../../tools/state-kinds/left-out.ts"),
     ]);
     const destination = new Destination(await openStore({ ...args, destination: args.destination }));
     const point =
       args.backup === undefined
         ? await pointAt(destination, timeMs ?? Number.POSITIVE_INFINITY)
         : pointOf(await destination.manifest(args.backup));
-    const { stateKinds } = await import("../../installed/state-kinds.js");
+    const { stateKinds } = await import("../../installed/state-kinds.ts");
     await withQuire(args, async (quire: Quire) => {
       const planned = await planRestore(quire, destination, point, { ...choices, stateKinds });
       const plan = { ...planned, leftOut: await leftOutOfRestore(quire, planned, { ...choices, stateKinds }) };

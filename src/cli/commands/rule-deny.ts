@@ -1,8 +1,8 @@
-import { resourceOptions, ruleArguments, rulesOf } from "../access/access-options.js";
-import { addRules } from "../access/add-rules.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
+import { resourceOptions, ruleArguments, rulesOf } from "../access/access-options.ts";
+import { addRules } from "../access/add-rules.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
 
 export const ruleDenyCommand = command({
   usage: "rule deny <who> <operations>",

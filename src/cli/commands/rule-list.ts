@@ -1,9 +1,9 @@
-import { principalOf, whoArgument } from "../access/access-options.js";
-import { rulesTable } from "../access/access-output.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
+import { principalOf, whoArgument } from "../access/access-options.ts";
+import { rulesTable } from "../access/access-output.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
 
 export const ruleListCommand = command({
   usage: "rule list [who]",

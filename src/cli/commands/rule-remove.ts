@@ -1,10 +1,10 @@
-import { resourceOptions, ruleArguments, rulesOf } from "../access/access-options.js";
-import { changeRules } from "../access/change-rules.js";
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { plural, print, printJson } from "../output/print.js";
+import { resourceOptions, ruleArguments, rulesOf } from "../access/access-options.ts";
+import { changeRules } from "../access/change-rules.ts";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { plural, print, printJson } from "../output/print.ts";
 
 export const ruleRemoveCommand = command({
   usage: "rule remove <who> <operations>",

@@ -1,9 +1,9 @@
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption, yesOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
-import { scheduleArguments } from "../queues/schedule-output.js";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption, yesOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
+import { scheduleArguments } from "../queues/schedule-output.ts";
 
 export const scheduleDeleteCommand = command({
   usage: "schedule delete <topic> <name>",

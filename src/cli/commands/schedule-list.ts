@@ -1,13 +1,13 @@
-import { ifGiven } from "../../base/if-given.js";
-import { describeHolder } from "../../base/queues/schedule-rules.js";
-import { systemClock } from "../../base/system-ports.js";
-import { formatFromNow, formatRecurrence } from "../../console/web/model/queues.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson, table } from "../output/print.js";
-import { bytesCell } from "../queues/previews.js";
-import { formatNext, scheduleJson } from "../queues/schedule-output.js";
+import { ifGiven } from "../../base/if-given.ts";
+import { describeHolder } from "../../base/queues/schedule-rules.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { formatFromNow, formatRecurrence } from "../../console/web/model/queues.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson, table } from "../output/print.ts";
+import { bytesCell } from "../queues/previews.ts";
+import { formatNext, scheduleJson } from "../queues/schedule-output.ts";
 
 const CELL_WIDTH = 40;
 

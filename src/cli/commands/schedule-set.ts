@@ -1,16 +1,16 @@
-import { QuireError } from "../../base/errors.js";
-import { ifGiven } from "../../base/if-given.js";
-import { queueLimits } from "../../base/limits.js";
-import { MISSED_OCCURRENCES, SCHEDULE_OVERLAPS } from "../../base/queues/schedule-rules.js";
-import { systemClock } from "../../base/system-ports.js";
-import type { ScheduleOptions } from "../../client/index.js";
-import { formatRecurrence } from "../../console/web/model/queues.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { durationWithin, priorityOf, priorityOption } from "../options/job-options.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
-import { formatNext, scheduleArguments, scheduleJson } from "../queues/schedule-output.js";
+import { QuireError } from "../../base/errors.ts";
+import { ifGiven } from "../../base/if-given.ts";
+import { queueLimits } from "../../base/limits.ts";
+import { MISSED_OCCURRENCES, SCHEDULE_OVERLAPS } from "../../base/queues/schedule-rules.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import type { ScheduleOptions } from "../../client/index.ts";
+import { formatRecurrence } from "../../console/web/model/queues.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { durationWithin, priorityOf, priorityOption } from "../options/job-options.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
+import { formatNext, scheduleArguments, scheduleJson } from "../queues/schedule-output.ts";
 
 const INTERVAL_MS = { min: queueLimits.scheduleIntervalMsMin, max: queueLimits.delayMs };
 

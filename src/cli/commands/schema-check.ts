@@ -1,16 +1,16 @@
-import { QuireError } from "../../base/errors.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print } from "../output/print.js";
-import { printReport } from "../schemas/print-report.js";
+import { QuireError } from "../../base/errors.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print } from "../output/print.ts";
+import { printReport } from "../schemas/print-report.ts";
 import {
   compatibilityOption,
   fileArgument,
   messageOption,
   readSchemaFile,
   subjectArgument,
-} from "../schemas/schema-options.js";
+} from "../schemas/schema-options.ts";
 
 export const schemaCheckCommand = command({
   usage: "schema check <subject> <file>",

@@ -1,7 +1,7 @@
-import { command } from "../command-line/command.js";
-import { jsonOption } from "../options/shared-options.js";
-import { printReport } from "../schemas/print-report.js";
-import { compatibilityOption, messageOption, readSchemaFile } from "../schemas/schema-options.js";
+import { command } from "../command-line/command.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { printReport } from "../schemas/print-report.ts";
+import { compatibilityOption, messageOption, readSchemaFile } from "../schemas/schema-options.ts";
 
 export const schemaCompareCommand = command({
   usage: "schema compare <old> <new>",
@@ -18,7 +18,7 @@ export const schemaCompareCommand = command({
     ],
   ],
   async run(args) {
-    const { checkCompatibility } = await import("../../client/index.js");
+    const { checkCompatibility } = await import("../../client/index.ts");
     const report = await checkCompatibility(
       await readSchemaFile(args.old, args.message),
       await readSchemaFile(args.new, args.message),

@@ -1,7 +1,7 @@
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson, table } from "../output/print.js";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson, table } from "../output/print.ts";
 
 export const schemaListCommand = command({
   usage: "schema list",

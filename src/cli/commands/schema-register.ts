@@ -1,14 +1,14 @@
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
 import {
   compatibilityOption,
   fileArgument,
   messageOption,
   readSchemaFile,
   subjectArgument,
-} from "../schemas/schema-options.js";
+} from "../schemas/schema-options.ts";
 
 export const schemaRegisterCommand = command({
   usage: "schema register <subject> <file>",

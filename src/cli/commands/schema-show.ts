@@ -1,9 +1,9 @@
-import { printable } from "../../base/text/fit-text.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
-import { subjectArgument } from "../schemas/schema-options.js";
+import { printable } from "../../base/text/fit-text.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
+import { subjectArgument } from "../schemas/schema-options.ts";
 
 export const schemaShowCommand = command({
   usage: "schema show <subject>",

@@ -1,8 +1,8 @@
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
-import { compatibilityOption, subjectArgument } from "../schemas/schema-options.js";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
+import { compatibilityOption, subjectArgument } from "../schemas/schema-options.ts";
 
 export const schemaUpdateCommand = command({
   usage: "schema update <subject>",

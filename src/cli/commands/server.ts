@@ -1,21 +1,21 @@
-import { QuireError } from "../../base/errors.js";
-import type { Logger } from "../../base/ports.js";
-import { holdProcess, systemClock } from "../../base/system-ports.js";
-import { storeProcesses } from "../../node/auto-processes.js";
-import type { RunningBroker } from "../../node/broker.js";
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { optimizeEarly } from "../command-line/optimize-early.js";
-import { onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
-import { checkMachine } from "../machine/check-machine.js";
-import { fitHeap, restartWithHeapFlags } from "../machine/fit-heap.js";
-import { reportServing, supervisorPorts, tellParent } from "../machine/supervisor-ports.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Logger } from "../../base/ports.ts";
+import { holdProcess, systemClock } from "../../base/system-ports.ts";
+import { storeProcesses } from "../../node/auto-processes.ts";
+import type { RunningBroker } from "../../node/broker.ts";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { optimizeEarly } from "../command-line/optimize-early.ts";
+import { onStopSignal, surviveClosedOutput } from "../command-line/signals.ts";
+import { checkMachine } from "../machine/check-machine.ts";
+import { fitHeap, restartWithHeapFlags } from "../machine/fit-heap.ts";
+import { reportServing, supervisorPorts, tellParent } from "../machine/supervisor-ports.ts";
 import {
   brokerSettingOptions,
   resolveBrokerSettings,
   settingsFileName,
   settingsFileOption,
-} from "../options/broker-settings.js";
+} from "../options/broker-settings.ts";
 
 /** The time that a closed broker has to write its last output. */
 const EXIT_DELAY_MS = 1_000;
@@ -45,7 +45,7 @@ export const serverCommand = command({
       await serve(args);
     } finally {
       // An open channel to the parent would keep this process running, even if the broker did not start.
-      if (process.connected === true) process.disconnect();
+      if (process.connected) process.disconnect?.();
       // So would an attempt to connect to an address that has vanished, such as that of a replaced container: gRPC does
       // not cancel it, and it lasts minutes.
       systemClock.after(EXIT_DELAY_MS, () => process.exit());
@@ -65,7 +65,7 @@ async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise
   const isSupervised = args["supervised"] === true;
   const isSupervisor = config.processes > 1 && !isOneOfSeveral;
   if (!isSupervisor) restartWithHeapFlags(config, settingsFileName(args, process.env));
-  const { createLogger } = await import("../../server/observe/logger.js");
+  const { createLogger } = await import("../../server/observe/logger.ts");
   if (!isOneOfSeveral) {
     checkMachine(config);
     await storeProcesses(config);
@@ -74,14 +74,14 @@ async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise
   for (const problem of resolved.warnings) logger.warn({ problem }, "a setting is ambiguous");
   exitOnBugs((error) => logger.error({ error }, "bug: the broker stops, because its state in memory may be wrong"));
   const stop = stopRequest();
-  if (isSupervisor) return await (await import("../machine/run-machine.js")).runMachine(config, stop.requested, logger);
+  if (isSupervisor) return await (await import("../machine/run-machine.ts")).runMachine(config, stop.requested, logger);
   fitHeap(config, logger);
-  const { startServerConsole } = await import("../local/server-console.js");
+  const { startServerConsole } = await import("../local/server-console.ts");
   // The thread of the console starts while this one loads the broker's program.
   const [server, { startBroker }, { systemPorts }] = await Promise.all([
     startServerConsole(resolved, logger),
-    import("../../node/broker.js"),
-    import("../../node/broker-ports.js"),
+    import("../../node/broker.ts"),
+    import("../../node/broker-ports.ts"),
   ]);
   try {
     const ports = { ...systemPorts, ...(isSupervised && supervisorPorts()) };

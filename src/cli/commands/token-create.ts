@@ -1,11 +1,11 @@
-import { QuireError } from "../../base/errors.js";
-import { ifGiven } from "../../base/if-given.js";
-import { lifetimeMsOf } from "../access/access-options.js";
-import { formatValidity } from "../access/access-output.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson, printMessage } from "../output/print.js";
+import { QuireError } from "../../base/errors.ts";
+import { ifGiven } from "../../base/if-given.ts";
+import { lifetimeMsOf } from "../access/access-options.ts";
+import { formatValidity } from "../access/access-output.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson, printMessage } from "../output/print.ts";
 
 export const tokenCreateCommand = command({
   usage: "token create",

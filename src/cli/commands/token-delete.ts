@@ -1,9 +1,9 @@
-import { QuireError } from "../../base/errors.js";
-import type { Quire } from "../../client/index.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Quire } from "../../client/index.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
 
 export const tokenDeleteCommand = command({
   usage: "token delete <id>",

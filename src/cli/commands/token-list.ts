@@ -1,11 +1,11 @@
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import { shellWord } from "../../base/text/shell-word.js";
-import { formatTime } from "../access/access-output.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson, table } from "../output/print.js";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { shellWord } from "../../base/text/shell-word.ts";
+import { formatTime } from "../access/access-output.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson, table } from "../output/print.ts";
 
 export const tokenListCommand = command({
   usage: "token list",

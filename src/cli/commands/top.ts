@@ -1,11 +1,11 @@
-import { QuireError } from "../../base/errors.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { durationOf } from "../options/unit-options.js";
-import { runTop } from "../top/run-top.js";
-import { ROWS_MAX } from "../top/top-sample.js";
-import { VIEWS } from "../top/top-state.js";
+import { QuireError } from "../../base/errors.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { durationOf } from "../options/unit-options.ts";
+import { runTop } from "../top/run-top.ts";
+import { ROWS_MAX } from "../top/top-sample.ts";
+import { VIEWS } from "../top/top-state.ts";
 
 /** Brokers measure at most once per second. */
 const INTERVAL_MS_MIN = 1_000;

@@ -1,12 +1,12 @@
-import { ifGiven } from "../../base/if-given.js";
-import { checkTopicName } from "../../base/names.js";
-import { command } from "../command-line/command.js";
-import { tieringNotes } from "../explain/tiering-notes.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { replicationOptions, topicSettingOptions, topicSettingsFrom } from "../options/topic-settings.js";
-import { plural, print } from "../output/print.js";
-import { pendingChanges, printJsonWith, printPending } from "../status/pending-changes.js";
+import { ifGiven } from "../../base/if-given.ts";
+import { checkTopicName } from "../../base/names.ts";
+import { command } from "../command-line/command.ts";
+import { tieringNotes } from "../explain/tiering-notes.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { replicationOptions, topicSettingOptions, topicSettingsFrom } from "../options/topic-settings.ts";
+import { plural, print } from "../output/print.ts";
+import { pendingChanges, printJsonWith, printPending } from "../status/pending-changes.ts";
 
 export const topicCreateCommand = command({
   usage: "topic create <topic>",

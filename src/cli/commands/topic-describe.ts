@@ -1,17 +1,17 @@
-import type { Quire, ReplicaDescription, TopicDescription } from "../../client/index.js";
-import { parentText } from "../../console/web/model/growth.js";
-import { formerQuorums, pendingQuorums } from "../../console/web/model/pending-change.js";
-import { command } from "../command-line/command.js";
-import { showReport, watchOption } from "../live/show-report.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption, topicArgument } from "../options/shared-options.js";
-import { settingRows } from "../options/topic-settings.js";
-import { vhostOption, withTopicName } from "../options/vhost-option.js";
-import { paragraph, plural, properties, table } from "../output/print.js";
-import { withServedQueueRow } from "../output/served-queue-text.js";
-import { unfinishedGrowthText } from "../status/growth.js";
-import { missingInTopic } from "../status/incomplete-replicas.js";
-import { type TierStatus, tierStatusOf, tierStatusText } from "../status/tier-status.js";
+import type { Quire, ReplicaDescription, TopicDescription } from "../../client/index.ts";
+import { parentText } from "../../console/web/model/growth.ts";
+import { formerQuorums, pendingQuorums } from "../../console/web/model/pending-change.ts";
+import { command } from "../command-line/command.ts";
+import { showReport, watchOption } from "../live/show-report.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption, topicArgument } from "../options/shared-options.ts";
+import { settingRows } from "../options/topic-settings.ts";
+import { vhostOption, withTopicName } from "../options/vhost-option.ts";
+import { paragraph, plural, properties, table } from "../output/print.ts";
+import { withServedQueueRow } from "../output/served-queue-text.ts";
+import { unfinishedGrowthText } from "../status/growth.ts";
+import { missingInTopic } from "../status/incomplete-replicas.ts";
+import { type TierStatus, tierStatusOf, tierStatusText } from "../status/tier-status.ts";
 
 export const topicDescribeCommand = command({
   usage: "topic describe <topic>",

@@ -1,12 +1,12 @@
-import { type DisplayName, distinctName } from "../../base/topics/display-name.js";
-import type { TopicDescription } from "../../client/index.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption, prefixOption } from "../options/shared-options.js";
-import { isForPerson, plural, print, printJson, printMessage, table } from "../output/print.js";
-import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.js";
-import { sortedByName } from "../output/sorted-by-name.js";
-import { pendingInList } from "../status/pending-changes.js";
+import { type DisplayName, distinctName } from "../../base/topics/display-name.ts";
+import type { TopicDescription } from "../../client/index.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption, prefixOption } from "../options/shared-options.ts";
+import { isForPerson, plural, print, printJson, printMessage, table } from "../output/print.ts";
+import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.ts";
+import { sortedByName } from "../output/sorted-by-name.ts";
+import { pendingInList } from "../status/pending-changes.ts";
 
 export const topicListCommand = command({
   usage: "topic list",

@@ -1,8 +1,8 @@
-import { QuireError } from "../../base/errors.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption, topicArgument } from "../options/shared-options.js";
-import { paragraph, print, printJson } from "../output/print.js";
+import { QuireError } from "../../base/errors.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption, topicArgument } from "../options/shared-options.ts";
+import { paragraph, print, printJson } from "../output/print.ts";
 
 export const topicMoveLeaderCommand = command({
   usage: "topic move-leader <topic>",

@@ -1,8 +1,8 @@
-import { promote } from "../../tools/mirror/promote.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { plural, print, printJson } from "../output/print.js";
+import { promote } from "../../tools/mirror/promote.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { plural, print, printJson } from "../output/print.ts";
 
 export const topicPromoteCommand = command({
   usage: "topic promote <topics..>",

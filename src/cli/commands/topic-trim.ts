@@ -1,15 +1,15 @@
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import type { Quire, Topic } from "../../client/index.js";
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { OFFSET_VALUES, type OffsetOption, parseOffsetOption } from "../options/offset-option.js";
-import { dryRunOption, jsonOption, partitionsOption, topicArgument, yesOption } from "../options/shared-options.js";
-import { vhostOption, withTopicName } from "../options/vhost-option.js";
-import { plural, print, printJson, printMessage, table } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
-import { typedName } from "../queues/find-queue.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import type { Quire, Topic } from "../../client/index.ts";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { OFFSET_VALUES, type OffsetOption, parseOffsetOption } from "../options/offset-option.ts";
+import { dryRunOption, jsonOption, partitionsOption, topicArgument, yesOption } from "../options/shared-options.ts";
+import { vhostOption, withTopicName } from "../options/vhost-option.ts";
+import { plural, print, printJson, printMessage, table } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
+import { typedName } from "../queues/find-queue.ts";
 
 export const topicTrimCommand = command({
   usage: "topic trim <topic>",

@@ -1,30 +1,30 @@
-import { QuireError } from "../../base/errors.js";
-import { ifGiven } from "../../base/if-given.js";
-import { compactionOf } from "../../base/topics/cleanup.js";
-import type { Quire, TopicDescription } from "../../client/index.js";
-import { growthOutlook } from "../../console/api/growth-outlook.js";
-import type { GrowthOutlook } from "../../console/api/messages.js";
-import { factorProblem, parentText } from "../../console/web/model/growth.js";
-import { checkHigherQuorums } from "../../tools/cluster-file/risks/check-higher-quorums.js";
-import { newRemovals } from "../../tools/cluster-file/risks/new-removals.js";
-import { command } from "../command-line/command.js";
-import { tieringNotes } from "../explain/tiering-notes.js";
-import { changeReplicas } from "../moves/change-replicas.js";
-import { throttleFrom, waitOptions } from "../moves/move-options.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption, topicArgument, yesOption } from "../options/shared-options.js";
+import { QuireError } from "../../base/errors.ts";
+import { ifGiven } from "../../base/if-given.ts";
+import { compactionOf } from "../../base/topics/cleanup.ts";
+import type { Quire, TopicDescription } from "../../client/index.ts";
+import { growthOutlook } from "../../console/api/growth-outlook.ts";
+import type { GrowthOutlook } from "../../console/api/messages.ts";
+import { factorProblem, parentText } from "../../console/web/model/growth.ts";
+import { checkHigherQuorums } from "../../tools/cluster-file/risks/check-higher-quorums.ts";
+import { newRemovals } from "../../tools/cluster-file/risks/new-removals.ts";
+import { command } from "../command-line/command.ts";
+import { tieringNotes } from "../explain/tiering-notes.ts";
+import { changeReplicas } from "../moves/change-replicas.ts";
+import { throttleFrom, waitOptions } from "../moves/move-options.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption, topicArgument, yesOption } from "../options/shared-options.ts";
 import {
   quorumOptions,
   refuseBareTime,
   settingRows,
   topicSettingOptions,
   topicSettingsFrom,
-} from "../options/topic-settings.js";
-import { vhostOption, withTopicName } from "../options/vhost-option.js";
-import { isForPerson, paragraph, print, printJson, printMessage, table } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
-import { growWithProgress, orderLines, waitingLines } from "../status/growth.js";
-import { pendingChanges, printJsonWith, printPending } from "../status/pending-changes.js";
+} from "../options/topic-settings.ts";
+import { vhostOption, withTopicName } from "../options/vhost-option.ts";
+import { isForPerson, paragraph, print, printJson, printMessage, table } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
+import { growWithProgress, orderLines, waitingLines } from "../status/growth.ts";
+import { pendingChanges, printJsonWith, printPending } from "../status/pending-changes.ts";
 
 export const topicUpdateCommand = command({
   usage: "topic update <topic>",

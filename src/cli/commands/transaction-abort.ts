@@ -1,13 +1,13 @@
-import { QuireError } from "../../base/errors.js";
-import { printable } from "../../base/text/fit-text.js";
-import { formatDuration } from "../../base/text/format.js";
-import type { OpenTransaction, TransactionList } from "../../client/index.js";
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption, yesOption } from "../options/shared-options.js";
-import { plural, print, printJson, printMessage } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
+import { QuireError } from "../../base/errors.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import { formatDuration } from "../../base/text/format.ts";
+import type { OpenTransaction, TransactionList } from "../../client/index.ts";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption, yesOption } from "../options/shared-options.ts";
+import { plural, print, printJson, printMessage } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
 
 export const transactionAbortCommand = command({
   usage: "transaction abort <id>",

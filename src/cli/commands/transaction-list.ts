@@ -1,12 +1,12 @@
-import { fitText, printable } from "../../base/text/fit-text.js";
-import { formatCount, formatDuration } from "../../base/text/format.js";
-import type { OpenTransaction, TransactionList } from "../../client/index.js";
-import { formatPartitions, noneOpenText, omittedText, unreportedText } from "../../console/web/model/transactions.js";
-import { command } from "../command-line/command.js";
-import { showReport, watchOption } from "../live/show-report.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { paragraph, plural, table } from "../output/print.js";
+import { fitText, printable } from "../../base/text/fit-text.ts";
+import { formatCount, formatDuration } from "../../base/text/format.ts";
+import type { OpenTransaction, TransactionList } from "../../client/index.ts";
+import { formatPartitions, noneOpenText, omittedText, unreportedText } from "../../console/web/model/transactions.ts";
+import { command } from "../command-line/command.ts";
+import { showReport, watchOption } from "../live/show-report.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { paragraph, plural, table } from "../output/print.ts";
 
 const DESCRIPTION_COLUMNS = 40;
 

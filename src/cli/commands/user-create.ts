@@ -1,12 +1,12 @@
-import { ifGiven } from "../../base/if-given.js";
-import { shellWord } from "../../base/text/shell-word.js";
-import { userArgument } from "../access/access-options.js";
-import { userSummary } from "../access/access-output.js";
-import { readNewPassword } from "../access/read-password.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
+import { ifGiven } from "../../base/if-given.ts";
+import { shellWord } from "../../base/text/shell-word.ts";
+import { userArgument } from "../access/access-options.ts";
+import { userSummary } from "../access/access-output.ts";
+import { readNewPassword } from "../access/read-password.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
 
 export const userCreateCommand = command({
   usage: "user create <user>",

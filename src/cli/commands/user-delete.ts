@@ -1,9 +1,9 @@
-import { userArgument } from "../access/access-options.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption, yesOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
+import { userArgument } from "../access/access-options.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption, yesOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
 
 export const userDeleteCommand = command({
   usage: "user delete <user>",

@@ -1,8 +1,8 @@
-import { formatRoles } from "../access/access-output.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { jsonOption, prefixOption } from "../options/shared-options.js";
-import { print, printJson, table } from "../output/print.js";
+import { formatRoles } from "../access/access-output.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { jsonOption, prefixOption } from "../options/shared-options.ts";
+import { print, printJson, table } from "../output/print.ts";
 
 export const userListCommand = command({
   usage: "user list",

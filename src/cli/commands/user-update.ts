@@ -1,15 +1,15 @@
-import { QuireError } from "../../base/errors.js";
-import { ifGiven } from "../../base/if-given.js";
-import { accessLimits } from "../../base/limits.js";
-import { shellWord } from "../../base/text/shell-word.js";
-import { userArgument } from "../access/access-options.js";
-import { userSummary } from "../access/access-output.js";
-import { readNewPassword } from "../access/read-password.js";
-import { command } from "../command-line/command.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
-import { durationWithin } from "../options/job-options.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson } from "../output/print.js";
+import { QuireError } from "../../base/errors.ts";
+import { ifGiven } from "../../base/if-given.ts";
+import { accessLimits } from "../../base/limits.ts";
+import { shellWord } from "../../base/text/shell-word.ts";
+import { userArgument } from "../access/access-options.ts";
+import { userSummary } from "../access/access-output.ts";
+import { readNewPassword } from "../access/read-password.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOptions, withQuire } from "../options/connection.ts";
+import { durationWithin } from "../options/job-options.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson } from "../output/print.ts";
 
 export const userUpdateCommand = command({
   usage: "user update <user>",

@@ -1,14 +1,14 @@
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import { formatBytes } from "../../base/text/format.js";
-import type { BrokerVerification, Quire, RequestedVerification } from "../../client/index.js";
-import { command } from "../command-line/command.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { follow, type Remainder } from "../moves/follow.js";
-import { nodeIdFrom, waitingConnectionOptions } from "../moves/move-options.js";
-import { withQuire } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { paragraph, plural, print, printJson, printMessage } from "../output/print.js";
-import { verificationReport, verificationText } from "../output/verification-text.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { formatBytes } from "../../base/text/format.ts";
+import type { BrokerVerification, Quire, RequestedVerification } from "../../client/index.ts";
+import { command } from "../command-line/command.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { follow, type Remainder } from "../moves/follow.ts";
+import { nodeIdFrom, waitingConnectionOptions } from "../moves/move-options.ts";
+import { withQuire } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { paragraph, plural, print, printJson, printMessage } from "../output/print.ts";
+import { verificationReport, verificationText } from "../output/verification-text.ts";
 
 export const verifyStartCommand = command({
   usage: "verify start",

@@ -1,8 +1,8 @@
-import { command } from "../command-line/command.js";
-import { showReport, watchOption } from "../live/show-report.js";
-import { connectionOptions } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { verificationReport, verificationText } from "../output/verification-text.js";
+import { command } from "../command-line/command.ts";
+import { showReport, watchOption } from "../live/show-report.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { verificationReport, verificationText } from "../output/verification-text.ts";
 
 export const verifyStatusCommand = command({
   usage: "verify status",

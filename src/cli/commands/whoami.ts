@@ -1,9 +1,9 @@
-import { printable } from "../../base/text/fit-text.js";
-import { formatRoles, rulesTable } from "../access/access-output.js";
-import { command } from "../command-line/command.js";
-import { connectionOf, connectionOptions, withConnection } from "../options/connection.js";
-import { jsonOption } from "../options/shared-options.js";
-import { print, printJson, properties } from "../output/print.js";
+import { printable } from "../../base/text/fit-text.ts";
+import { formatRoles, rulesTable } from "../access/access-output.ts";
+import { command } from "../command-line/command.ts";
+import { connectionOf, connectionOptions, withConnection } from "../options/connection.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { print, printJson, properties } from "../output/print.ts";
 
 export const whoamiCommand = command({
   usage: "whoami",

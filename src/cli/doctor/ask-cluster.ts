@@ -1,21 +1,21 @@
 /** Asks the running brokers, as a client, what they report about their cluster. */
 
-import { splitAddresses } from "../../base/broker-address.js";
-import { toQuireError } from "../../base/errors.js";
-import { defaultsBetween } from "../../base/settings/compatibility.js";
-import { printable } from "../../base/text/fit-text.js";
-import { plural } from "../../base/text/format.js";
-import type { ClusterCompatibility, ClusterDescription, ClusterStatus, Problem, Quire } from "../../client/index.js";
-import type { Config } from "../../server/config/settings.js";
-import { IF_DOUBT_HALTS } from "../../tools/doctor/check-quorums.js";
-import type { ClusterReport } from "../../tools/doctor/examine.js";
-import { type Finding, ok, problem, warning } from "../../tools/doctor/finding.js";
-import { isProfileFor } from "../access/choose-cluster.js";
-import { readProfile } from "../access/profile.js";
-import { type ConnectionArgs, connectionOf, withConnection } from "../options/connection.js";
-import { criticalLines, criticalProblems, isHealthy } from "../status/critical-problems.js";
-import { isComplete, missingInCluster } from "../status/incomplete-replicas.js";
-import { leaderlessSets, withMajority } from "./leaderless-sets.js";
+import { splitAddresses } from "../../base/broker-address.ts";
+import { toQuireError } from "../../base/errors.ts";
+import { defaultsBetween } from "../../base/settings/compatibility.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import { plural } from "../../base/text/format.ts";
+import type { ClusterCompatibility, ClusterDescription, ClusterStatus, Problem, Quire } from "../../client/index.ts";
+import type { Config } from "../../server/config/settings.ts";
+import { IF_DOUBT_HALTS } from "../../tools/doctor/check-quorums.ts";
+import type { ClusterReport } from "../../tools/doctor/examine.ts";
+import { type Finding, ok, problem, warning } from "../../tools/doctor/finding.ts";
+import { isProfileFor } from "../access/choose-cluster.ts";
+import { readProfile } from "../access/profile.ts";
+import { type ConnectionArgs, connectionOf, withConnection } from "../options/connection.ts";
+import { criticalLines, criticalProblems, isHealthy } from "../status/critical-problems.ts";
+import { isComplete, missingInCluster } from "../status/incomplete-replicas.ts";
+import { leaderlessSets, withMajority } from "./leaderless-sets.ts";
 
 const addressOf = ({ advertise, listen }: Config): string => advertise || listen;
 

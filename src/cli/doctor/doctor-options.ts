@@ -1,6 +1,6 @@
-import { shellWord } from "../../base/text/shell-word.js";
-import { settingNames } from "../../node/settings.js";
-import { flagOf } from "../../server/config/settings.js";
+import { shellWord } from "../../base/text/shell-word.ts";
+import { settingNames } from "../../node/settings.ts";
+import { flagOf } from "../../server/config/settings.ts";
 
 export const deepOption = {
   deep: { type: "boolean", default: false, describe: "Read all records and verify their checksums" },

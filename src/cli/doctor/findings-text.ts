@@ -1,6 +1,6 @@
-import type { Examination } from "../../tools/doctor/examine.js";
-import type { Finding } from "../../tools/doctor/finding.js";
-import { paragraph, plural, prose } from "../output/print.js";
+import type { Examination } from "../../tools/doctor/examine.ts";
+import type { Finding } from "../../tools/doctor/finding.ts";
+import { paragraph, plural, prose } from "../output/print.ts";
 
 const LABELS: Readonly<Record<Finding["severity"], string>> = {
   ok: "ok",

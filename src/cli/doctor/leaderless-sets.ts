@@ -1,7 +1,7 @@
-import { COORDINATOR_REPLICAS } from "../../base/topics/coordinator-topic.js";
-import { majority } from "../../base/topics/quorum-settings.js";
-import type { ClusterDescription, PartitionDescription, TopicDescription } from "../../client/index.js";
-import type { Leaderless } from "../../tools/doctor/check-quorums.js";
+import { COORDINATOR_REPLICAS } from "../../base/topics/coordinator-topic.ts";
+import { majority } from "../../base/topics/quorum-settings.ts";
+import type { ClusterDescription, PartitionDescription, TopicDescription } from "../../client/index.ts";
+import type { Leaderless } from "../../tools/doctor/check-quorums.ts";
 
 type Cluster = Pick<ClusterDescription, "controllerNodeId" | "leaderlessPartitions"> & {
   readonly brokers: readonly Pick<ClusterDescription["brokers"][number], "nodeId" | "machine">[];

@@ -1,10 +1,10 @@
 /** The report of `quire doctor recover` for people. */
 
-import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import { isInternalTopic, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.js";
-import { brokersText, listed } from "../../tools/doctor/finding.js";
-import type { LossReport, PartitionReport } from "../../tools/doctor/recovery/loss-report.js";
-import { paragraph, plural, table } from "../output/print.js";
+import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
+import { isInternalTopic, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.ts";
+import { brokersText, listed } from "../../tools/doctor/finding.ts";
+import type { LossReport, PartitionReport } from "../../tools/doctor/recovery/loss-report.ts";
+import { paragraph, plural, table } from "../output/print.ts";
 
 const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
 const rangeText = (from: number, to: number): string => (to > from ? `offsets ${from} to ${to - 1}` : "-");

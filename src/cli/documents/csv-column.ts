@@ -1,4 +1,4 @@
-import { refusal } from "./held-text.js";
+import { refusal } from "./held-text.ts";
 
 const MARKS = ["point", "comma"] as const;
 export type DecimalMark = (typeof MARKS)[number];

@@ -2,7 +2,7 @@
  * Judges whether a row names the columns. A header is not sent, so it needs evidence: `Ann,Oslo` above `Bob,Rome` may
  * be a header or a record.
  */
-import { isFilled, type Row } from "./csv-rows.js";
+import { isFilled, type Row } from "./csv-rows.ts";
 
 /** Numbers, dates, times, mail addresses, URLs, JSON, UUIDs and hashes are no names of columns. */
 const VALUE = /^[-+]?\d[\d\s.,:/TZ+-]*$|^[^\s@]+@[^\s@]+$|^\w+:\/\/|^\{|^(?=.*\d)[\da-fA-F-]{12,}$/;

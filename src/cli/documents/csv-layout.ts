@@ -1,8 +1,8 @@
 /** Finds the delimiter and the header of a table from its first rows. */
-import { QuireError } from "../../base/errors.js";
-import { type HeaderDoubt, headerDoubt, isUsualName, valueIn } from "./csv-header.js";
-import { csvRows, type Dialect, isFilled, type Row } from "./csv-rows.js";
-import { type HeldText, refusal } from "./held-text.js";
+import { QuireError } from "../../base/errors.ts";
+import { type HeaderDoubt, headerDoubt, isUsualName, valueIn } from "./csv-header.ts";
+import { csvRows, type Dialect, isFilled, type Row } from "./csv-rows.ts";
+import { type HeldText, refusal } from "./held-text.ts";
 
 const DELIMITERS = [",", ";", "\t", "|"];
 const SAMPLE_ROWS = 200;

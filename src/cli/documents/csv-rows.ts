@@ -1,7 +1,7 @@
 import { parse } from "csv-parse";
-import { formatBytes } from "../../base/text/exact-units.js";
-import { INPUT_BYTES_MAX } from "../lines/split-lines.js";
-import { lineBreaksIn, refusal } from "./held-text.js";
+import { formatBytes } from "../../base/text/exact-units.ts";
+import { INPUT_BYTES_MAX } from "../lines/split-lines.ts";
+import { lineBreaksIn, refusal } from "./held-text.ts";
 
 export interface Row {
   /** Its first line. */

@@ -1,8 +1,8 @@
-import type { NumberedLine } from "../lines/split-lines.js";
-import { Column, type DecimalMark, type KnownMarks, TEXT } from "./csv-column.js";
-import { type Layout, repeats } from "./csv-layout.js";
-import { csvRows, isFilled, type Row } from "./csv-rows.js";
-import { type HeldText, refusal } from "./held-text.js";
+import type { NumberedLine } from "../lines/split-lines.ts";
+import { Column, type DecimalMark, type KnownMarks, TEXT } from "./csv-column.ts";
+import { type Layout, repeats } from "./csv-layout.ts";
+import { csvRows, isFilled, type Row } from "./csv-rows.ts";
+import { type HeldText, refusal } from "./held-text.ts";
 
 /** Spreadsheets write semicolons where the comma is the decimal mark. */
 const MARK_OF_DELIMITER: Readonly<Record<string, DecimalMark>> = { ",": "point", ";": "comma" };

@@ -2,10 +2,10 @@ import { isUtf8 } from "node:buffer";
 import { type FileHandle, open, unlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { QuireError } from "../../base/errors.js";
-import { KIB, MIB } from "../../base/limits.js";
-import { systemRandom } from "../../base/system-ports.js";
-import type { DecodedText } from "../lines/decode-text.js";
+import { QuireError } from "../../base/errors.ts";
+import { KIB, MIB } from "../../base/limits.ts";
+import { systemRandom } from "../../base/system-ports.ts";
+import type { DecodedText } from "../lines/decode-text.ts";
 
 const MEMORY_BYTES_MAX = 32 * MIB;
 const CHUNK_BYTES = 64 * KIB;

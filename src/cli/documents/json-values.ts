@@ -1,6 +1,6 @@
-import { formatBytes } from "../../base/text/exact-units.js";
-import { INPUT_BYTES_MAX, type NumberedLine } from "../lines/split-lines.js";
-import { refusal } from "./held-text.js";
+import { formatBytes } from "../../base/text/exact-units.ts";
+import { INPUT_BYTES_MAX, type NumberedLine } from "../lines/split-lines.ts";
+import { refusal } from "./held-text.ts";
 
 const SPACES = " \t\r\n";
 

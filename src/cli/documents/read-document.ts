@@ -1,10 +1,10 @@
-import type { DecodedText } from "../lines/decode-text.js";
-import { type LineFormat, parseLine } from "../lines/parse-line.js";
-import { decodedLines, INPUT_BYTES_MAX, type NumberedLine, numbered } from "../lines/split-lines.js";
-import { findLayout, type LayoutChoices } from "./csv-layout.js";
-import { readTable, type TableChoices } from "./csv-table.js";
-import { HeldText, refusal } from "./held-text.js";
-import { jsonValues } from "./json-values.js";
+import type { DecodedText } from "../lines/decode-text.ts";
+import { type LineFormat, parseLine } from "../lines/parse-line.ts";
+import { decodedLines, INPUT_BYTES_MAX, type NumberedLine, numbered } from "../lines/split-lines.ts";
+import { findLayout, type LayoutChoices } from "./csv-layout.ts";
+import { readTable, type TableChoices } from "./csv-table.ts";
+import { HeldText, refusal } from "./held-text.ts";
+import { jsonValues } from "./json-values.ts";
 
 export interface DocumentOptions extends LayoutChoices, TableChoices {
   readonly format: LineFormat;

@@ -1,7 +1,7 @@
 /** Decides whether the input of `quire produce` is a stream of lines, or a document that is checked as a whole. */
-import { decodeText } from "../lines/decode-text.js";
-import { binaryLines, decodedLines, INPUT_BYTES_MAX, type NumberedLine, numbered } from "../lines/split-lines.js";
-import type { DocumentKind, DocumentOptions } from "./read-document.js";
+import { decodeText } from "../lines/decode-text.ts";
+import { binaryLines, decodedLines, INPUT_BYTES_MAX, type NumberedLine, numbered } from "../lines/split-lines.ts";
+import type { DocumentKind, DocumentOptions } from "./read-document.ts";
 
 export interface InputOptions extends DocumentOptions {
   readonly fileName: string;
@@ -33,7 +33,7 @@ export async function* readInput(
   if (likely)
     options.say(`Each line is sent unchanged. If the input is ${likely.toUpperCase()}, use --format ${likely}.`);
   if (kind === "lines") yield* numbered(decodedLines(decoded, INPUT_BYTES_MAX));
-  else yield* (await import("./read-document.js")).readDocument(decoded, kind, options);
+  else yield* (await import("./read-document.ts")).readDocument(decoded, kind, options);
 }
 
 /** Recognises a line of names, and the beginning of an array of objects or of an object with several lines. */

@@ -1,5 +1,5 @@
-import type { Tolerance } from "../../base/topics/tolerance.js";
-import type { ReplicaCondition } from "../../client/index.js";
+import type { Tolerance } from "../../base/topics/tolerance.ts";
+import type { ReplicaCondition } from "../../client/index.ts";
 
 export interface PartitionReplicas {
   readonly partition: number;

@@ -1,9 +1,9 @@
 /** The output of `topic explain` for people. */
 
-import { formatDuration } from "../../base/text/exact-units.js";
-import type { DurabilitySettings, Explanation } from "../../base/topics/explain-durability.js";
-import { paragraph, prose, table } from "../output/print.js";
-import type { CurrentTolerance } from "./current-tolerance.js";
+import { formatDuration } from "../../base/text/exact-units.ts";
+import type { DurabilitySettings, Explanation } from "../../base/topics/explain-durability.ts";
+import { paragraph, prose, table } from "../output/print.ts";
+import type { CurrentTolerance } from "./current-tolerance.ts";
 
 const PARTITIONS_SHOWN_MAX = 10;
 

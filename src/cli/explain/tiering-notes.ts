@@ -1,7 +1,7 @@
-import { formatBytes, formatDuration } from "../../base/text/exact-units.js";
-import { hasRetention } from "../../base/topics/cleanup.js";
-import { turnsTieringOn } from "../../base/topics/tiering.js";
-import type { TopicDescription, TopicSettings } from "../../client/index.js";
+import { formatBytes, formatDuration } from "../../base/text/exact-units.ts";
+import { hasRetention } from "../../base/topics/cleanup.ts";
+import { turnsTieringOn } from "../../base/topics/tiering.ts";
+import type { TopicDescription, TopicSettings } from "../../client/index.ts";
 
 /** A longer retention was probably chosen for the history. */
 const SHORT_MS = 30 * 86_400_000;

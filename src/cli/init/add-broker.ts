@@ -6,19 +6,19 @@
 import { existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Document } from "yaml";
-import { hasAddress } from "../../base/broker-address.js";
-import { QuireError } from "../../base/errors.js";
-import { resolve, settings } from "../../node/settings.js";
-import { isBrokerFolder } from "../../server/config/machine-brokers.js";
-import { readSettingsFile } from "../../server/config/read-file.js";
-import { flatten } from "../../server/config/resolve.js";
-import { changeProfile, type Profile, readProfile } from "../access/profile.js";
-import { CERTIFICATE_DAYS, validFor } from "../certs/certificate-options.js";
-import { namesIn, readText, type WrittenFile, writeText } from "../certs/files.js";
-import { issue } from "../certs/issuing.js";
-import { settingsFileOf } from "./cluster-plan.js";
-import { unitText } from "./file-texts.js";
-import { clientAddressOf, type JoinPlan, type JoinWishes, planJoin } from "./join-plan.js";
+import { hasAddress } from "../../base/broker-address.ts";
+import { QuireError } from "../../base/errors.ts";
+import { resolve, settings } from "../../node/settings.ts";
+import { isBrokerFolder } from "../../server/config/machine-brokers.ts";
+import { readSettingsFile } from "../../server/config/read-file.ts";
+import { flatten } from "../../server/config/resolve.ts";
+import { changeProfile, type Profile, readProfile } from "../access/profile.ts";
+import { CERTIFICATE_DAYS, validFor } from "../certs/certificate-options.ts";
+import { namesIn, readText, type WrittenFile, writeText } from "../certs/files.ts";
+import { issue } from "../certs/issuing.ts";
+import { settingsFileOf } from "./cluster-plan.ts";
+import { unitText } from "./file-texts.ts";
+import { clientAddressOf, type JoinPlan, type JoinWishes, planJoin } from "./join-plan.ts";
 
 interface AddedBroker {
   readonly plan: JoinPlan;

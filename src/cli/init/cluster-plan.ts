@@ -1,14 +1,14 @@
 /** Decides where the brokers of a new cluster listen and keep their files. */
 import { isIP } from "node:net";
 import { join, resolve } from "node:path";
-import { isLoopbackHost } from "../../base/address.js";
-import { QuireError } from "../../base/errors.js";
-import type { NamedListener } from "../../base/settings/protocol-settings.js";
-import { PORT_DISTANCE } from "../../tools/local-cluster/port-base.js";
-import type { Holder } from "../certs/certificate.js";
-import { holderFiles } from "../certs/certificate-folder.js";
-import { brokerHolder, checkHost } from "../certs/certificate-options.js";
-import type { ChosenListener } from "../options/listener-options.js";
+import { isLoopbackHost } from "../../base/address.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { NamedListener } from "../../base/settings/protocol-settings.ts";
+import { PORT_DISTANCE } from "../../tools/local-cluster/port-base.ts";
+import type { Holder } from "../certs/certificate.ts";
+import { holderFiles } from "../certs/certificate-folder.ts";
+import { brokerHolder, checkHost } from "../certs/certificate-options.ts";
+import type { ChosenListener } from "../options/listener-options.ts";
 
 const BROKERS = 3;
 /** The folders that deploy/quire.service expects or creates. */

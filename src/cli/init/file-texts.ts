@@ -2,9 +2,9 @@
 
 import { readFileSync } from "node:fs";
 import { stringify } from "yaml";
-import { packageFile } from "../../base/package-file.js";
-import { clientsOf } from "../../server/config/listeners.js";
-import type { BrokerPlan, ClusterPlan } from "./cluster-plan.js";
+import { packageFile } from "../../base/package-file.ts";
+import { clientsOf } from "../../server/config/listeners.ts";
+import type { BrokerPlan, ClusterPlan } from "./cluster-plan.ts";
 
 /** Quotes a value where YAML would misread it, such as an IPv6 address or a user named `true`. */
 const scalar = (value: string): string => stringify(value, { lineWidth: 0, blockQuote: false }).trimEnd();

@@ -3,16 +3,16 @@
  */
 import { isIP } from "node:net";
 import { resolve } from "node:path";
-import { hostOf, isLoopbackHost, isWildcard, portOf } from "../../base/address.js";
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { listenersOn } from "../../server/config/listeners.js";
-import { listeningAddresses } from "../../server/config/listening-addresses.js";
-import { machineBrokers } from "../../server/config/machine-brokers.js";
-import type { Config } from "../../server/config/settings.js";
-import { filesIn, holderFiles } from "../certs/certificate-folder.js";
-import { brokerHolder, checkHost } from "../certs/certificate-options.js";
-import { type BrokerPlan, SETTINGS_FOLDER } from "./cluster-plan.js";
+import { hostOf, isLoopbackHost, isWildcard, portOf } from "../../base/address.ts";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { listenersOn } from "../../server/config/listeners.ts";
+import { listeningAddresses } from "../../server/config/listening-addresses.ts";
+import { machineBrokers } from "../../server/config/machine-brokers.ts";
+import type { Config } from "../../server/config/settings.ts";
+import { filesIn, holderFiles } from "../certs/certificate-folder.ts";
+import { brokerHolder, checkHost } from "../certs/certificate-options.ts";
+import { type BrokerPlan, SETTINGS_FOLDER } from "./cluster-plan.ts";
 
 export interface JoinWishes {
   readonly host: string;

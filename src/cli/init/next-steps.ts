@@ -1,9 +1,9 @@
 /** What the operator does after `quire init` or `quire broker add`, as commands that can be pasted into a shell. */
 import { resolve } from "node:path";
-import { authorityFiles } from "../certs/certificate-folder.js";
-import { CERTIFICATE_DAYS, certsCommand } from "../certs/certificate-options.js";
-import { type BrokerPlan, type ClusterPlan, SETTINGS_FOLDER, settingsFileOf } from "./cluster-plan.js";
-import type { JoinPlan } from "./join-plan.js";
+import { authorityFiles } from "../certs/certificate-folder.ts";
+import { CERTIFICATE_DAYS, certsCommand } from "../certs/certificate-options.ts";
+import { type BrokerPlan, type ClusterPlan, SETTINGS_FOLDER, settingsFileOf } from "./cluster-plan.ts";
+import type { JoinPlan } from "./join-plan.ts";
 
 type Step = readonly [text: string, commands: readonly string[]];
 

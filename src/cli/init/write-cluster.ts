@@ -1,13 +1,13 @@
 import { join } from "node:path";
-import { isPlainName, PLAIN_NAMES } from "../../base/access/access-names.js";
-import { QuireError } from "../../base/errors.js";
-import { initAuthority } from "../certs/authority.js";
-import { holderFiles } from "../certs/certificate-folder.js";
-import { AUTHORITY_DAYS, CERTIFICATE_DAYS, userHolder, validFor } from "../certs/certificate-options.js";
-import { namesIn, type WrittenFile, writeText } from "../certs/files.js";
-import { issue } from "../certs/issuing.js";
-import { type ClusterPlan, settingsFileOf } from "./cluster-plan.js";
-import { profileText, settingsText, unitText } from "./file-texts.js";
+import { isPlainName, PLAIN_NAMES } from "../../base/access/access-names.ts";
+import { QuireError } from "../../base/errors.ts";
+import { initAuthority } from "../certs/authority.ts";
+import { holderFiles } from "../certs/certificate-folder.ts";
+import { AUTHORITY_DAYS, CERTIFICATE_DAYS, userHolder, validFor } from "../certs/certificate-options.ts";
+import { namesIn, type WrittenFile, writeText } from "../certs/files.ts";
+import { issue } from "../certs/issuing.ts";
+import { type ClusterPlan, settingsFileOf } from "./cluster-plan.ts";
+import { profileText, settingsText, unitText } from "./file-texts.ts";
 
 export interface WrittenCluster {
   readonly files: readonly WrittenFile[];

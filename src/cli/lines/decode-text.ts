@@ -1,6 +1,6 @@
-import { QuireError } from "../../base/errors.js";
-import { zeroedBuffer } from "../../base/own-buffer.js";
-import { markedUnicode, unmarkedUnicode } from "../../server/config/unicode.js";
+import { QuireError } from "../../base/errors.ts";
+import { zeroedBuffer } from "../../base/own-buffer.ts";
+import { markedUnicode, unmarkedUnicode } from "../../server/config/unicode.ts";
 
 /** After this many bytes, the encoding is detected even if the first line has not ended. */
 const START_BYTES_MAX = 64 * 1024;
@@ -78,7 +78,7 @@ async function* joined(start: Buffer, rest: AsyncIterable<Buffer>): AsyncGenerat
 
 async function* decoded(chunks: AsyncIterable<Buffer>, encoding: string): AsyncGenerator<Buffer> {
   // Loaded only for encodings other than UTF-8, because `iconv-lite` takes time to load.
-  const { decoderOf } = await import("../../server/config/decoder.js");
+  const { decoderOf } = await import("../../server/config/decoder.ts");
   const decoder = decoderOf(encoding);
   for await (const chunk of chunks) yield withInvalidUtf8(decoder.write(chunk));
   yield withInvalidUtf8(decoder.end());

@@ -1,9 +1,9 @@
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import type { ReceivedRecord } from "../../client/index.js";
-import { registryAddress } from "../../tools/registry/fetch-schema.js";
-import { RecordDecoder } from "../../tools/registry/record-decoder.js";
-import { printMessage } from "../output/print.js";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import type { ReceivedRecord } from "../../client/index.ts";
+import { registryAddress } from "../../tools/registry/fetch-schema.ts";
+import { RecordDecoder } from "../../tools/registry/record-decoder.ts";
+import { printMessage } from "../output/print.ts";
 
 /** The JSON of the parts of a record that a schema registry has explained. */
 export interface DecodedParts {

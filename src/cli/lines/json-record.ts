@@ -1,11 +1,11 @@
 /** A record as one line of JSON: `quire consume --json` writes it, and `quire produce --records` reads it. */
 
 import { isUtf8 } from "node:buffer";
-import { QuireError } from "../../base/errors.js";
-import { NO_TIMESTAMP } from "../../base/records/kafka-batch.js";
-import type { ReceivedRecord, RecordHeader } from "../../client/index.js";
-import { hasImpossibleDay } from "../options/parse-time.js";
-import type { LineRecord } from "./parse-line.js";
+import { QuireError } from "../../base/errors.ts";
+import { NO_TIMESTAMP } from "../../base/records/kafka-batch.ts";
+import type { ReceivedRecord, RecordHeader } from "../../client/index.ts";
+import { hasImpossibleDay } from "../options/parse-time.ts";
+import type { LineRecord } from "./parse-line.ts";
 
 /**
  * The fields of a record or header. Text is in a field such as `value`. Bytes that are not UTF-8 are in a field such as

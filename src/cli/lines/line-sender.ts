@@ -1,7 +1,7 @@
 import type { Readable } from "node:stream";
-import { QuireError } from "../../base/errors.js";
-import { isBlank, type LineFormat, type LineRecord, parseLine } from "./parse-line.js";
-import type { NumberedLine } from "./split-lines.js";
+import { QuireError } from "../../base/errors.ts";
+import { isBlank, type LineFormat, type LineRecord, parseLine } from "./parse-line.ts";
+import type { NumberedLine } from "./split-lines.ts";
 
 /** The maximum number of lines that are sent and not yet acknowledged. The client also has a limit in bytes. */
 const LINES_IN_FLIGHT_MAX = 5_000;

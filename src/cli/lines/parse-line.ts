@@ -1,6 +1,6 @@
-import { assert } from "../../base/assert.js";
-import { QuireError } from "../../base/errors.js";
-import { parseJsonRecord } from "./json-record.js";
+import { assert } from "../../base/assert.ts";
+import { QuireError } from "../../base/errors.ts";
+import { parseJsonRecord } from "./json-record.ts";
 
 /**
  * How a line becomes a record:

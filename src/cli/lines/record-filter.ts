@@ -1,4 +1,4 @@
-import type { ReceivedRecord } from "../../client/index.js";
+import type { ReceivedRecord } from "../../client/index.ts";
 
 type SearchedRecord = Pick<ReceivedRecord<unknown>, "keyBytes" | "valueBytes" | "headers">;
 

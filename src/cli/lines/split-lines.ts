@@ -1,8 +1,8 @@
 import { isUtf8 } from "node:buffer";
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { formatBytes } from "../../base/text/exact-units.js";
-import type { DecodedText } from "./decode-text.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { formatBytes } from "../../base/text/exact-units.ts";
+import type { DecodedText } from "./decode-text.ts";
 
 const NEWLINE = 10;
 const RETURN = 13;

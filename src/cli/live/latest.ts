@@ -1,6 +1,6 @@
-import { toQuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { formatClock } from "../../console/web/model/format.js";
+import { toQuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { formatClock } from "../../console/web/model/format.ts";
 
 /** The newest answer to a request that a command repeats. It is kept while the request fails. */
 export class Latest<Data> {

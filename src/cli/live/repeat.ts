@@ -1,6 +1,6 @@
-import type { Clock } from "../../base/ports.js";
-import { pause } from "../../base/waiting.js";
-import { endedOrAborted } from "./ended-or-aborted.js";
+import type { Clock } from "../../base/ports.ts";
+import { pause } from "../../base/waiting.ts";
+import { endedOrAborted } from "./ended-or-aborted.ts";
 
 export interface Timing {
   readonly clock: Clock;

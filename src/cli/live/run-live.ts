@@ -1,9 +1,9 @@
-import { widthOf } from "../../base/text/fit-text.js";
-import { pause } from "../../base/waiting.js";
-import { endedOrAborted } from "./ended-or-aborted.js";
-import type { Timing } from "./repeat.js";
-import { formatLine, type Line } from "./styled-line.js";
-import type { Terminal } from "./terminal.js";
+import { widthOf } from "../../base/text/fit-text.ts";
+import { pause } from "../../base/waiting.ts";
+import { endedOrAborted } from "./ended-or-aborted.ts";
+import type { Timing } from "./repeat.ts";
+import { formatLine, type Line } from "./styled-line.ts";
+import type { Terminal } from "./terminal.ts";
 
 export interface Size {
   readonly columns: number;

@@ -1,17 +1,17 @@
 /** The output of commands that show a state: once, or with `--watch` until the user quits. */
 
-import { toQuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import type { Quire } from "../../client/index.js";
-import { type ConnectionArgs, withQuire } from "../options/connection.js";
-import { jsonText, print, printJson, printMessage } from "../output/print.js";
-import { Latest } from "./latest.js";
-import { repeat } from "./repeat.js";
-import { type LiveView, runLive } from "./run-live.js";
-import { scroll } from "./scroll.js";
-import type { Line, Span } from "./styled-line.js";
-import { openTerminal } from "./terminal.js";
-import { untilInterrupted } from "./until-interrupted.js";
+import { toQuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import type { Quire } from "../../client/index.ts";
+import { type ConnectionArgs, withQuire } from "../options/connection.ts";
+import { jsonText, print, printJson, printMessage } from "../output/print.ts";
+import { Latest } from "./latest.ts";
+import { repeat } from "./repeat.ts";
+import { type LiveView, runLive } from "./run-live.ts";
+import { scroll } from "./scroll.ts";
+import type { Line, Span } from "./styled-line.ts";
+import { openTerminal } from "./terminal.ts";
+import { untilInterrupted } from "./until-interrupted.ts";
 
 const WATCH_MS = 2_000;
 

@@ -1,5 +1,5 @@
 import { styleText } from "node:util";
-import { fitText, printable, widthOf } from "../../base/text/fit-text.js";
+import { fitText, printable, widthOf } from "../../base/text/fit-text.ts";
 
 export type Style = "bold" | "dim" | "inverse" | "green" | "red" | "yellow";
 

@@ -1,5 +1,5 @@
 import { emitKeypressEvents, type Key } from "node:readline";
-import { systemClock } from "../../base/system-ports.js";
+import { systemClock } from "../../base/system-ports.ts";
 
 /** A terminal whose whole screen a command uses. */
 export interface Terminal {

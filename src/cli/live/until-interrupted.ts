@@ -1,8 +1,8 @@
-import { holdProcess } from "../../base/system-ports.js";
-import type { Quire } from "../../client/index.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { interruption } from "../command-line/signals.js";
-import { type ConnectionArgs, withQuire } from "../options/connection.js";
+import { holdProcess } from "../../base/system-ports.ts";
+import type { Quire } from "../../client/index.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { interruption } from "../command-line/signals.ts";
+import { type ConnectionArgs, withQuire } from "../options/connection.ts";
 
 /**
  * Runs a command that continues until the user ends it. Ctrl-C is therefore a normal end, also before a broker has

@@ -1,16 +1,16 @@
 /** The console of `quire dev`, which can kill, pause and start the brokers. */
 
-import { systemClock } from "../../base/system-ports.js";
-import { delay } from "../../base/waiting.js";
-import type { PlaygroundAction } from "../../console/playground.js";
-import { startConsoleServer } from "../../console/server/console-server.js";
-import { consolePorts } from "../../server/config/ports-of.js";
-import { createLogger } from "../../server/observe/logger.js";
-import type { BrokerProcess } from "../../tools/local-cluster/broker-process.js";
-import type { LocalCluster } from "../../tools/local-cluster/local-cluster.js";
-import { registryAddress } from "../../tools/registry/fetch-schema.js";
-import { printMessage } from "../output/print.js";
-import { LocalPlayground } from "./local-playground.js";
+import { systemClock } from "../../base/system-ports.ts";
+import { delay } from "../../base/waiting.ts";
+import type { PlaygroundAction } from "../../console/playground.ts";
+import { startConsoleServer } from "../../console/server/console-server.ts";
+import { consolePorts } from "../../server/config/ports-of.ts";
+import { createLogger } from "../../server/observe/logger.ts";
+import type { BrokerProcess } from "../../tools/local-cluster/broker-process.ts";
+import type { LocalCluster } from "../../tools/local-cluster/local-cluster.ts";
+import { registryAddress } from "../../tools/registry/fetch-schema.ts";
+import { printMessage } from "../output/print.ts";
+import { LocalPlayground } from "./local-playground.ts";
 
 export interface DevConsole {
   /** The address for a browser, such as `http://127.0.0.1:9600`. */

@@ -1,12 +1,12 @@
-import { abortable } from "../../base/waiting.js";
-import { connect, type Quire } from "../../client/index.js";
-import { stateKinds } from "../../installed/state-kinds.js";
-import { checkPlan } from "../../tools/cluster-file/apply-plan.js";
-import { type ClusterFile, readClusterFile } from "../../tools/cluster-file/cluster-file.js";
-import { planChanges } from "../../tools/cluster-file/plan-changes.js";
-import { behavesAsBefore } from "../options/compatibility.js";
-import { planLines } from "../output/cluster-plan-text.js";
-import { printMessage } from "../output/print.js";
+import { abortable } from "../../base/waiting.ts";
+import { connect, type Quire } from "../../client/index.ts";
+import { stateKinds } from "../../installed/state-kinds.ts";
+import { checkPlan } from "../../tools/cluster-file/apply-plan.ts";
+import { type ClusterFile, readClusterFile } from "../../tools/cluster-file/cluster-file.ts";
+import { planChanges } from "../../tools/cluster-file/plan-changes.ts";
+import { behavesAsBefore } from "../options/compatibility.ts";
+import { planLines } from "../output/cluster-plan-text.ts";
+import { printMessage } from "../output/print.ts";
 
 /**
  * Reads a cluster file before any broker starts, and returns the function that applies it.

@@ -1,14 +1,14 @@
 import type { Options } from "yargs";
-import { assert } from "../../base/assert.js";
-import type { ListenerRow } from "../../base/settings/protocol-settings.js";
-import { allListeners, listeners, settings } from "../../node/settings.js";
-import { clientsOf } from "../../server/config/listeners.js";
-import { flagOf, variableOf } from "../../server/config/settings.js";
-import { isFree } from "../../tools/local-cluster/free-ports.js";
-import type { LocalClusterOptions } from "../../tools/local-cluster/local-cluster.js";
-import { checkPortBase, PORT_DISTANCE } from "../../tools/local-cluster/port-base.js";
-import { type ChosenListener, chosenListeners } from "../options/listener-options.js";
-import { openFlags } from "./open-settings.js";
+import { assert } from "../../base/assert.ts";
+import type { ListenerRow } from "../../base/settings/protocol-settings.ts";
+import { allListeners, listeners, settings } from "../../node/settings.ts";
+import { clientsOf } from "../../server/config/listeners.ts";
+import { flagOf, variableOf } from "../../server/config/settings.ts";
+import { isFree } from "../../tools/local-cluster/free-ports.ts";
+import type { LocalClusterOptions } from "../../tools/local-cluster/local-cluster.ts";
+import { checkPortBase, PORT_DISTANCE } from "../../tools/local-cluster/port-base.ts";
+import { type ChosenListener, chosenListeners } from "../options/listener-options.ts";
+import { openFlags } from "./open-settings.ts";
 
 /** The options `--NAME-port-base` for the management ports of listeners. */
 export const managementOptions: Readonly<Record<string, Options>> = Object.fromEntries(

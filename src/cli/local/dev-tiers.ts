@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { flagOf, type SettingName, variableOf } from "../../server/config/settings.js";
+import { flagOf, type SettingName, variableOf } from "../../server/config/settings.ts";
 
 /** With these, a few records reach the store and leave the disks while the user watches. */
 const QUICK: readonly (readonly [SettingName, string])[] = [

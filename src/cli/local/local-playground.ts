@@ -1,12 +1,12 @@
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 import {
   PLAYGROUND_ACTIONS,
   type Playground,
   type PlaygroundAction,
   type PlaygroundBroker,
-} from "../../console/playground.js";
-import type { BrokerProcess } from "../../tools/local-cluster/broker-process.js";
-import { resumeOnExit } from "./resume-on-exit.js";
+} from "../../console/playground.ts";
+import type { BrokerProcess } from "../../tools/local-cluster/broker-process.ts";
+import { resumeOnExit } from "./resume-on-exit.ts";
 
 /** Kills, pauses and starts the brokers of a local cluster. */
 export class LocalPlayground implements Playground {

@@ -2,11 +2,11 @@
  * Keeps the brokers of `quire dev` open and on loopback, although the environment or QUIRE_CONFIG holds settings for
  * production.
  */
-import type { Setting } from "../../base/settings/kinds.js";
-import type { NamedListener } from "../../base/settings/protocol-settings.js";
-import { listeners, settings } from "../../node/settings.js";
-import { isListenerAddress } from "../../server/config/listeners.js";
-import { flagOf, variableOf } from "../../server/config/settings.js";
+import type { Setting } from "../../base/settings/kinds.ts";
+import type { NamedListener } from "../../base/settings/protocol-settings.ts";
+import { listeners, settings } from "../../node/settings.ts";
+import { isListenerAddress } from "../../server/config/listeners.ts";
+import { flagOf, variableOf } from "../../server/config/settings.ts";
 
 /** `LocalCluster` itself sets the addresses on which the brokers listen. */
 const OVERRIDDEN = /^((tls|auth|jwt|audit|security)\.|(advertise|peerAdvertise|join)$)/;

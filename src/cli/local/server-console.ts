@@ -1,25 +1,25 @@
 /** The console, metrics and probes of `quire server`. */
 
 import { readFile } from "node:fs/promises";
-import { hostOf, portOf } from "../../base/address.js";
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../../base/ports.js";
-import { systemClock } from "../../base/system-ports.js";
-import type { ConsoleSecurity } from "../../console/console-security.js";
-import { BrokerConsole, CannotListenError } from "../../console/server/broker-console.js";
-import type { MachineBroker } from "../../console/server/machine-probes.js";
-import { installedMetrics } from "../../installed/metrics.js";
-import type { RunningBroker } from "../../node/broker.js";
-import { httpPortTakenBy } from "../../server/config/contradictions.js";
-import { machineBrokers } from "../../server/config/machine-brokers.js";
-import { balancersOf, portsOf } from "../../server/config/ports-of.js";
-import type { Config, Resolved } from "../../server/config/settings.js";
-import { BrokerMetrics } from "../../server/observe/broker-metrics.js";
-import { measureRuntime } from "../../server/observe/runtime-metrics.js";
-import { type RegistryAddress, registryAddress } from "../../tools/registry/fetch-schema.js";
-import { CertificateFiles } from "../../wire/tls/certificate-files.js";
-import { version } from "../command-line/version.js";
+import { hostOf, portOf } from "../../base/address.ts";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../../base/ports.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import type { ConsoleSecurity } from "../../console/console-security.ts";
+import { BrokerConsole, CannotListenError } from "../../console/server/broker-console.ts";
+import type { MachineBroker } from "../../console/server/machine-probes.ts";
+import { installedMetrics } from "../../installed/metrics.ts";
+import type { RunningBroker } from "../../node/broker.ts";
+import { httpPortTakenBy } from "../../server/config/contradictions.ts";
+import { machineBrokers } from "../../server/config/machine-brokers.ts";
+import { balancersOf, portsOf } from "../../server/config/ports-of.ts";
+import type { Config, Resolved } from "../../server/config/settings.ts";
+import { BrokerMetrics } from "../../server/observe/broker-metrics.ts";
+import { measureRuntime } from "../../server/observe/runtime-metrics.ts";
+import { type RegistryAddress, registryAddress } from "../../tools/registry/fetch-schema.ts";
+import { CertificateFiles } from "../../wire/tls/certificate-files.ts";
+import { version } from "../command-line/version.ts";
 
 export interface ServerConsole {
   /** The address at which browsers reach the console (`host:port`). Empty if this broker serves no HTTP. */

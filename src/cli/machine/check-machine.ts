@@ -1,17 +1,17 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { hostOf } from "../../base/address.js";
-import { QuireError } from "../../base/errors.js";
+import { hostOf } from "../../base/address.ts";
+import { QuireError } from "../../base/errors.ts";
 import {
   folderAt,
   folderNameOf,
   machineBrokers,
   nodeIdAt,
   placesWithData,
-} from "../../server/config/machine-brokers.js";
-import type { Config } from "../../server/config/settings.js";
-import { nodeIdsIn } from "../../wire/tls/certificate-names.js";
+} from "../../server/config/machine-brokers.ts";
+import type { Config } from "../../server/config/settings.ts";
+import { nodeIdsIn } from "../../wire/tls/certificate-names.ts";
 
 /**
  * Checks the files of a machine before any of its brokers starts.

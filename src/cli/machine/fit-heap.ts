@@ -9,15 +9,15 @@
  */
 import { statSync } from "node:fs";
 import v8 from "node:v8";
-import { BUFFER_POOL_BYTES, brokerBufferFlags } from "../../base/heap/buffer-flags.js";
-import { growthPercent, type HeapPlan, heapPlan } from "../../base/heap/heap-plan.js";
-import { heapFlagsOf, machineFacts, NO_PRETENURING, type NodeStart, plannedStart } from "../../base/heap/node-start.js";
-import { YoungGrowth } from "../../base/heap/young-growth.js";
-import { MIB } from "../../base/limits.js";
-import type { Logger } from "../../base/ports.js";
-import { PerformanceObserver, performanceConstants } from "../../base/system-ports.js";
-import { measureMachine } from "../../node/machine-size.js";
-import type { Config } from "../../server/config/settings.js";
+import { BUFFER_POOL_BYTES, brokerBufferFlags } from "../../base/heap/buffer-flags.ts";
+import { growthPercent, type HeapPlan, heapPlan } from "../../base/heap/heap-plan.ts";
+import { heapFlagsOf, machineFacts, NO_PRETENURING, type NodeStart, plannedStart } from "../../base/heap/node-start.ts";
+import { YoungGrowth } from "../../base/heap/young-growth.ts";
+import { MIB } from "../../base/limits.ts";
+import type { Logger } from "../../base/ports.ts";
+import { PerformanceObserver, performanceConstants } from "../../base/system-ports.ts";
+import { measureMachine } from "../../node/machine-size.ts";
+import type { Config } from "../../server/config/settings.ts";
 
 /** The live objects of a broker that has just started. */
 const LIVE_MIB_AT_START = 32;

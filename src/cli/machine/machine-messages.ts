@@ -1,6 +1,6 @@
 /** The messages between a supervisor and its brokers. They run the same program, so the format may change. */
 import type { Socket } from "node:net";
-import type { UseReport } from "../../node/broker-ports.js";
+import type { UseReport } from "../../node/broker-ports.ts";
 
 export type ToSupervisor =
   | { readonly kind: "ready" | "removed" }

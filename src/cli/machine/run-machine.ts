@@ -1,21 +1,21 @@
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { QuireError } from "../../base/errors.js";
-import type { NodeStart } from "../../base/heap/node-start.js";
-import type { Logger } from "../../base/ports.js";
-import { systemClock } from "../../base/system-ports.js";
-import { freeAddress } from "../../node/addresses.js";
-import { newBrokers } from "../../node/new-brokers.js";
-import { sharedListenersOf } from "../../server/config/listeners.js";
-import { machineBrokers } from "../../server/config/machine-brokers.js";
-import type { Config } from "../../server/config/settings.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { brokerStart } from "./fit-heap.js";
-import type { ToSupervisor } from "./machine-messages.js";
-import { type Shared, share } from "./share.js";
-import { SharedPorts } from "./shared-ports.js";
-import { type Child, type ChildEvents, Supervisor } from "./supervisor.js";
-import { UseRelay } from "./use-relay.js";
+import { QuireError } from "../../base/errors.ts";
+import type { NodeStart } from "../../base/heap/node-start.ts";
+import type { Logger } from "../../base/ports.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { freeAddress } from "../../node/addresses.ts";
+import { newBrokers } from "../../node/new-brokers.ts";
+import { sharedListenersOf } from "../../server/config/listeners.ts";
+import { machineBrokers } from "../../server/config/machine-brokers.ts";
+import type { Config } from "../../server/config/settings.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { brokerStart } from "./fit-heap.ts";
+import type { ToSupervisor } from "./machine-messages.ts";
+import { type Shared, share } from "./share.ts";
+import { SharedPorts } from "./shared-ports.ts";
+import { type Child, type ChildEvents, Supervisor } from "./supervisor.ts";
+import { UseRelay } from "./use-relay.ts";
 
 /**
  * Runs the brokers of this machine as child processes until `stopRequested` resolves.

@@ -1,8 +1,8 @@
 import type { ChildProcess } from "node:child_process";
 import type { Socket } from "node:net";
-import type { BrokerChannel, ToSupervisor } from "./machine-messages.js";
-import type { SharedPorts } from "./shared-ports.js";
-import type { UseRelay } from "./use-relay.js";
+import type { BrokerChannel, ToSupervisor } from "./machine-messages.ts";
+import type { SharedPorts } from "./shared-ports.ts";
+import type { UseRelay } from "./use-relay.ts";
 
 export interface Shared {
   readonly ports: SharedPorts;

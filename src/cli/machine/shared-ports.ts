@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
-import { splitAddress } from "../../base/address.js";
-import type { Logger } from "../../base/ports.js";
-import type { BrokerChannel } from "./machine-messages.js";
+import { splitAddress } from "../../base/address.ts";
+import type { Logger } from "../../base/ports.ts";
+import type { BrokerChannel } from "./machine-messages.ts";
 
 /** The connections of one port that wait in the kernel, and for a broker. All devices may reconnect at once. */
 const WAITING_MAX = 50_000;

@@ -1,10 +1,10 @@
 /** A broker's end of the channel to its supervisor. */
 import type { Socket } from "node:net";
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import type { RunningBroker } from "../../node/broker.js";
-import type { BrokerPorts, UseReport } from "../../node/broker-ports.js";
-import type { ToBroker, ToSupervisor } from "./machine-messages.js";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import type { RunningBroker } from "../../node/broker.ts";
+import type { BrokerPorts, UseReport } from "../../node/broker-ports.ts";
+import type { ToBroker, ToSupervisor } from "./machine-messages.ts";
 
 const SERVING_CHECK_MS = 250;
 

@@ -1,5 +1,5 @@
-import type { Clock, Logger, Timer } from "../../base/ports.js";
-import { Backoff } from "../../base/retry.js";
+import type { Clock, Logger, Timer } from "../../base/ports.ts";
+import { Backoff } from "../../base/retry.ts";
 
 const RESTART_MS_MIN = 500;
 const RESTART_MS_MAX = 30_000;

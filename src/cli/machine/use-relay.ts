@@ -1,6 +1,6 @@
-import type { Clock } from "../../base/ports.js";
-import type { UseReport } from "../../node/broker-ports.js";
-import type { BrokerChannel } from "./machine-messages.js";
+import type { Clock } from "../../base/ports.ts";
+import type { UseReport } from "../../node/broker-ports.ts";
+import type { BrokerChannel } from "./machine-messages.ts";
 
 /** Reports are collected for this time, so that the number of messages grows only with the number of brokers. */
 const COLLECT_MS = 50;

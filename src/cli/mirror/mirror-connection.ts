@@ -2,13 +2,13 @@
  * Connects to the two clusters of a mirror. Each has its own flags and environment variables, so that no credential
  * reaches the other one.
  */
-import { QuireError } from "../../base/errors.js";
-import type { Quire } from "../../client/index.js";
-import { type Side, sideError } from "../../tools/mirror/mirror-context.js";
-import { chooseCluster, DEV_ADDRESSES } from "../access/choose-cluster.js";
-import { isExposed, readProfile } from "../access/profile.js";
-import { type Connection, withConnection } from "../options/connection.js";
-import { printMessage } from "../output/print.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Quire } from "../../client/index.ts";
+import { type Side, sideError } from "../../tools/mirror/mirror-context.ts";
+import { chooseCluster, DEV_ADDRESSES } from "../access/choose-cluster.ts";
+import { isExposed, readProfile } from "../access/profile.ts";
+import { type Connection, withConnection } from "../options/connection.ts";
+import { printMessage } from "../output/print.ts";
 
 export interface SideFlags {
   readonly brokers: string | undefined;

@@ -1,7 +1,7 @@
 /** The state of a mirror, for programs and for people. */
 
-import type { ScopedName } from "../../base/queues/served-queue.js";
-import { printable } from "../../base/text/fit-text.js";
+import type { ScopedName } from "../../base/queues/served-queue.ts";
+import { printable } from "../../base/text/fit-text.ts";
 import {
   formatByteRate,
   formatBytes,
@@ -9,10 +9,10 @@ import {
   formatDuration,
   formatRate,
   plural,
-} from "../../base/text/format.js";
-import type { Mirror } from "../../tools/mirror/mirror.js";
-import { table } from "../output/print.js";
-import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.js";
+} from "../../base/text/format.ts";
+import type { Mirror } from "../../tools/mirror/mirror.ts";
+import { table } from "../output/print.ts";
+import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.ts";
 
 export interface TopicReport {
   readonly topic: string;

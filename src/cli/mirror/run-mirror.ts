@@ -1,13 +1,13 @@
 /** Runs a mirror until it has caught up or is stopped, and prints its state. */
 
-import { QuireError } from "../../base/errors.js";
-import { printable } from "../../base/text/fit-text.js";
-import { pause } from "../../base/waiting.js";
-import type { Mirror } from "../../tools/mirror/mirror.js";
-import { endedOrAborted } from "../live/ended-or-aborted.js";
-import { repeat } from "../live/repeat.js";
-import { plural, print } from "../output/print.js";
-import { type MirrorReport, reportOf, statusLine, summary } from "./mirror-report.js";
+import { QuireError } from "../../base/errors.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import { pause } from "../../base/waiting.ts";
+import type { Mirror } from "../../tools/mirror/mirror.ts";
+import { endedOrAborted } from "../live/ended-or-aborted.ts";
+import { repeat } from "../live/repeat.ts";
+import { plural, print } from "../output/print.ts";
+import { type MirrorReport, reportOf, statusLine, summary } from "./mirror-report.ts";
 
 export interface RunOptions {
   readonly once: boolean;

@@ -1,7 +1,7 @@
-import type { MovePlan, Quire } from "../../client/index.js";
-import { print, printMessage } from "../output/print.js";
-import { isConfirmed } from "../output/prompt.js";
-import { planText } from "./plan-text.js";
+import type { MovePlan, Quire } from "../../client/index.ts";
+import { print, printMessage } from "../output/print.ts";
+import { isConfirmed } from "../output/prompt.ts";
+import { planText } from "./plan-text.ts";
 
 export interface PlanArgs {
   readonly "dry-run"?: boolean;

@@ -1,8 +1,8 @@
-import { checkQuorum, majority } from "../../base/topics/quorum-settings.js";
-import type { Quire, TopicDescription, UpdateTopicOptions } from "../../client/index.js";
-import { plural, printMessage } from "../output/print.js";
-import { approvePlan, estimateFor, type PlanArgs } from "./approve-plan.js";
-import { followMoves, noteObstacles } from "./follow.js";
+import { checkQuorum, majority } from "../../base/topics/quorum-settings.ts";
+import type { Quire, TopicDescription, UpdateTopicOptions } from "../../client/index.ts";
+import { plural, printMessage } from "../output/print.ts";
+import { approvePlan, estimateFor, type PlanArgs } from "./approve-plan.ts";
+import { followMoves, noteObstacles } from "./follow.ts";
 
 /**
  * Carries out a change of a topic that names its replicas. Returns the changed topic, or undefined if the user has not

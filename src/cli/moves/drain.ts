@@ -1,10 +1,10 @@
 /** The parts that `broker drain` and `machine drain` share. */
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import { formatCount } from "../../base/text/format.js";
-import type { BrokerProgress, Quire } from "../../client/index.js";
-import { plural } from "../output/print.js";
-import { follow, type Subject } from "./follow.js";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { formatCount } from "../../base/text/format.ts";
+import type { BrokerProgress, Quire } from "../../client/index.ts";
+import { plural } from "../output/print.ts";
+import { follow, type Subject } from "./follow.ts";
 
 const KEPT_NAMED_MAX = 10;
 /** A drain that takes longer is probably held up. */

@@ -1,10 +1,10 @@
-import { byMachine, type Machine } from "../../base/cluster/by-machine.js";
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { shown } from "../../base/shown.js";
-import { shellWord } from "../../base/text/shell-word.js";
-import { suggest } from "../../base/text/suggest.js";
-import type { BrokerDescription } from "../../client/index.js";
+import { byMachine, type Machine } from "../../base/cluster/by-machine.ts";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { shown } from "../../base/shown.ts";
+import { shellWord } from "../../base/text/shell-word.ts";
+import { suggest } from "../../base/text/suggest.ts";
+import type { BrokerDescription } from "../../client/index.ts";
 
 export const machineArgument = {
   type: "string",

@@ -1,11 +1,11 @@
 /** Shows the progress of a change that the cluster carries out by itself. */
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import { formatBytes, formatDuration } from "../../base/text/format.js";
-import type { MoveSelection, MoveTotals, Quire, WaitOptions } from "../../client/index.js";
-import { interruption } from "../command-line/signals.js";
-import { plural, printMessage } from "../output/print.js";
-import { showProgressBar } from "../output/progress-bar.js";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { formatBytes, formatDuration } from "../../base/text/format.ts";
+import type { MoveSelection, MoveTotals, Quire, WaitOptions } from "../../client/index.ts";
+import { interruption } from "../command-line/signals.ts";
+import { plural, printMessage } from "../output/print.ts";
+import { showProgressBar } from "../output/progress-bar.ts";
 
 /** What remains to be done. */
 export interface Remainder {

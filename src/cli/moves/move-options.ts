@@ -1,9 +1,9 @@
 /** The arguments and options of the commands that change brokers and move partitions. */
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { parseBytes } from "../../base/text/parse-units.js";
-import { connectionOptions } from "../options/connection.js";
-import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { parseBytes } from "../../base/text/parse-units.ts";
+import { connectionOptions } from "../options/connection.ts";
+import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.ts";
 
 export const brokerArgument = {
   broker: { type: "string", demandOption: true, describe: "Node id of the broker" },

@@ -1,7 +1,7 @@
-import { formatByteRate, formatBytes, formatCount, formatDuration } from "../../base/text/format.js";
-import type { BrokerLoad, MovePlan } from "../../client/index.js";
-import { paragraph, plural, table } from "../output/print.js";
-import { partitionCell } from "../output/served-queue-text.js";
+import { formatByteRate, formatBytes, formatCount, formatDuration } from "../../base/text/format.ts";
+import type { BrokerLoad, MovePlan } from "../../client/index.ts";
+import { paragraph, plural, table } from "../output/print.ts";
+import { partitionCell } from "../output/served-queue-text.ts";
 
 const MOVES_SHOWN_MAX = 10;
 

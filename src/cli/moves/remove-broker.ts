@@ -1,8 +1,8 @@
-import { QuireError } from "../../base/errors.js";
-import type { BrokerProgress, MovePlan, Quire } from "../../client/index.js";
-import { paragraph, plural, print, printJson, printMessage } from "../output/print.js";
-import { approvePlan, estimateFor, type PlanArgs } from "./approve-plan.js";
-import { follow, movesRemainder, type Remainder, type Subject } from "./follow.js";
+import { QuireError } from "../../base/errors.ts";
+import type { BrokerProgress, MovePlan, Quire } from "../../client/index.ts";
+import { paragraph, plural, print, printJson, printMessage } from "../output/print.ts";
+import { approvePlan, estimateFor, type PlanArgs } from "./approve-plan.ts";
+import { follow, movesRemainder, type Remainder, type Subject } from "./follow.ts";
 
 export type RemovalArgs = PlanArgs & { readonly "allow-fewer-domains": boolean };
 

@@ -1,12 +1,12 @@
-import type { Machine } from "../../base/cluster/by-machine.js";
-import { QuireError } from "../../base/errors.js";
-import { shellWord } from "../../base/text/shell-word.js";
-import type { BrokerDescription, BrokerProgress, MovePlan, Quire } from "../../client/index.js";
-import { checkRemovals, type Removal } from "../../node/check-removals.js";
-import { paragraph, print, printJson } from "../output/print.js";
-import { approvePlan, estimateFor } from "./approve-plan.js";
-import { findMachine, machineText } from "./find-machine.js";
-import { followRemoval, type RemovalArgs } from "./remove-broker.js";
+import type { Machine } from "../../base/cluster/by-machine.ts";
+import { QuireError } from "../../base/errors.ts";
+import { shellWord } from "../../base/text/shell-word.ts";
+import type { BrokerDescription, BrokerProgress, MovePlan, Quire } from "../../client/index.ts";
+import { checkRemovals, type Removal } from "../../node/check-removals.ts";
+import { paragraph, print, printJson } from "../output/print.ts";
+import { approvePlan, estimateFor } from "./approve-plan.ts";
+import { findMachine, machineText } from "./find-machine.ts";
+import { followRemoval, type RemovalArgs } from "./remove-broker.ts";
 
 /** Carries out `machine remove` and `machine replace`. While brokers of the machine remain, it can be repeated. */
 export async function removeMachine(

@@ -1,11 +1,11 @@
 /** The settings of a broker as options of the commands `server` and `config`. */
 
 import type { Options } from "yargs";
-import { QuireError } from "../../base/errors.js";
-import { autoProcesses } from "../../node/auto-processes.js";
-import { resolve, settingNames, settings, show } from "../../node/settings.js";
-import { machineBrokers } from "../../server/config/machine-brokers.js";
-import { flagOf, type Resolved } from "../../server/config/settings.js";
+import { QuireError } from "../../base/errors.ts";
+import { autoProcesses } from "../../node/auto-processes.ts";
+import { resolve, settingNames, settings, show } from "../../node/settings.ts";
+import { machineBrokers } from "../../server/config/machine-brokers.ts";
+import { flagOf, type Resolved } from "../../server/config/settings.ts";
 
 export const brokerSettingOptions: Readonly<Record<string, Options>> = Object.fromEntries(
   Object.entries(settings).map(([name, setting]) => {
@@ -90,6 +90,6 @@ async function resolveGiven(
       `${args["config"] === "" ? "--config" : "QUIRE_CONFIG"} is empty; name a file, or remove it`,
     );
   // Loaded only for a file, because the YAML parser takes time to load.
-  const { readSettingsFile } = await import("../../server/config/read-file.js");
+  const { readSettingsFile } = await import("../../server/config/read-file.ts");
   return resolve({ environment, flags, autoProcesses, file: readSettingsFile(name) });
 }

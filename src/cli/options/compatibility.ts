@@ -1,6 +1,6 @@
-import { QuireError } from "../../base/errors.js";
-import { isBefore, NEWEST_RELEASE, parseRelease, RELEASES, type Release } from "../../base/settings/compatibility.js";
-import { shown } from "../../base/shown.js";
+import { QuireError } from "../../base/errors.ts";
+import { isBefore, NEWEST_RELEASE, parseRelease, RELEASES, type Release } from "../../base/settings/compatibility.ts";
+import { shown } from "../../base/shown.ts";
 
 /** @throws QuireError INVALID_FIELD */
 export function releaseFrom(text: string, what: string): Release {

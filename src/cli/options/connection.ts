@@ -1,11 +1,11 @@
 /** Connects a command to its cluster: the options that select the cluster, and a client that is closed at the end. */
-import { QuireError } from "../../base/errors.js";
-import type { ConnectOptions, Quire } from "../../client/index.js";
-import { type ChosenCluster, type ClusterFlags, chooseCluster, clusterOptions } from "../access/choose-cluster.js";
-import { withRemedy } from "../access/connect-remedy.js";
-import { isExposed, type Profile, readProfile } from "../access/profile.js";
-import { printMessage } from "../output/print.js";
-import { durationOf } from "./unit-options.js";
+import { QuireError } from "../../base/errors.ts";
+import type { ConnectOptions, Quire } from "../../client/index.ts";
+import { type ChosenCluster, type ClusterFlags, chooseCluster, clusterOptions } from "../access/choose-cluster.ts";
+import { withRemedy } from "../access/connect-remedy.ts";
+import { isExposed, type Profile, readProfile } from "../access/profile.ts";
+import { printMessage } from "../output/print.ts";
+import { durationOf } from "./unit-options.ts";
 
 /** Every command that connects takes these options, but only `quire login --help` lists them. */
 export const tlsOptions = {
@@ -110,7 +110,7 @@ export async function withConnection<T>(
 ): Promise<T> {
   const ms = timeoutMs(timeout);
   // Loaded only here, because `--help` does not need gRPC.
-  const { connect } = await import("../../client/index.js");
+  const { connect } = await import("../../client/index.ts");
   const quire = await connect({
     ...clusterOptions(cluster),
     connectTimeoutMs: ms,

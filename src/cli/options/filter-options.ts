@@ -1,6 +1,6 @@
-import { QuireError } from "../../base/errors.js";
-import { compileFilter } from "../../base/filters/compile-filter.js";
-import { type Filter, normalFilter } from "../../base/filters/filter.js";
+import { QuireError } from "../../base/errors.ts";
+import { compileFilter } from "../../base/filters/compile-filter.ts";
+import { type Filter, normalFilter } from "../../base/filters/filter.ts";
 
 /** `--level-separator` has a long name because `--key-separator` already formats the output. */
 export const filterOptions = {

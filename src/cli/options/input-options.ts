@@ -1,6 +1,6 @@
-import { QuireError } from "../../base/errors.js";
-import type { InputOptions } from "../documents/read-input.js";
-import type { LineFormat } from "../lines/parse-line.js";
+import { QuireError } from "../../base/errors.ts";
+import type { InputOptions } from "../documents/read-input.ts";
+import type { LineFormat } from "../lines/parse-line.ts";
 
 export const inputOptions = {
   format: {

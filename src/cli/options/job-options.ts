@@ -1,9 +1,9 @@
 /** Options whose values belong to jobs: priorities, durations, and the places of single jobs. */
-import { QuireError } from "../../base/errors.js";
-import { queueLimits } from "../../base/limits.js";
-import { formatDuration } from "../../base/text/exact-units.js";
-import type { JobPlace } from "../../client/index.js";
-import { durationOf } from "./unit-options.js";
+import { QuireError } from "../../base/errors.ts";
+import { queueLimits } from "../../base/limits.ts";
+import { formatDuration } from "../../base/text/exact-units.ts";
+import type { JobPlace } from "../../client/index.ts";
+import { durationOf } from "./unit-options.ts";
 
 interface Bounds {
   readonly min: number;

@@ -1,9 +1,9 @@
 /** The options `--NAME` and `--NAME-port-base` with which `quire dev` and `quire init` turn a listener on. */
 import type { Options } from "yargs";
-import type { NamedListener } from "../../base/settings/protocol-settings.js";
-import { allListeners } from "../../node/settings.js";
-import { clientsOf } from "../../server/config/listeners.js";
-import { checkPortBase } from "../../tools/local-cluster/port-base.js";
+import type { NamedListener } from "../../base/settings/protocol-settings.ts";
+import { allListeners } from "../../node/settings.ts";
+import { clientsOf } from "../../server/config/listeners.ts";
+import { checkPortBase } from "../../tools/local-cluster/port-base.ts";
 
 export interface ChosenListener extends NamedListener {
   readonly portBase: number;

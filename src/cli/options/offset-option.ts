@@ -1,7 +1,7 @@
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { parseTime } from "./parse-time.js";
-import { durationOf } from "./unit-options.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { parseTime } from "./parse-time.ts";
+import { durationOf } from "./unit-options.ts";
 
 /**
  * The value of an option that selects an offset in each partition: `consume --from`, `group reset --to` or `topic trim

@@ -1,22 +1,22 @@
 /** The settings of a queue group as options of commands. */
 
 import type { InferredOptionTypes } from "yargs";
-import { unreachable } from "../../base/assert.js";
-import { QuireError } from "../../base/errors.js";
+import { unreachable } from "../../base/assert.ts";
+import { QuireError } from "../../base/errors.ts";
 import {
   asOptions,
   type NamedQueueSetting,
   type QueueSettingTable,
   queueSettingRows,
-} from "../../base/queues/queue-setting-rows.js";
-import type { SettingFlag } from "../../base/settings/setting-row.js";
-import { formatBytes, formatDuration } from "../../base/text/exact-units.js";
-import type { NumberBounds } from "../../base/topics/number-bounds.js";
-import type { QueueOptions, QueueSummary } from "../../client/index.js";
-import { filterOf, filterOptions } from "./filter-options.js";
-import { durationWithin, numberWithin } from "./job-options.js";
-import { flagOptions } from "./setting-flags.js";
-import { sizeOf } from "./unit-options.js";
+} from "../../base/queues/queue-setting-rows.ts";
+import type { SettingFlag } from "../../base/settings/setting-row.ts";
+import { formatBytes, formatDuration } from "../../base/text/exact-units.ts";
+import type { NumberBounds } from "../../base/topics/number-bounds.ts";
+import type { QueueOptions, QueueSummary } from "../../client/index.ts";
+import { filterOf, filterOptions } from "./filter-options.ts";
+import { durationWithin, numberWithin } from "./job-options.ts";
+import { flagOptions } from "./setting-flags.ts";
+import { sizeOf } from "./unit-options.ts";
 
 /** The help begins with retries and limits. */
 const isFirst = ({ option: [name] }: NamedQueueSetting): boolean =>

@@ -1,5 +1,5 @@
-import { QuireError } from "../../base/errors.js";
-import { type FileWords, readTextFile } from "./read-text-file.js";
+import { QuireError } from "../../base/errors.ts";
+import { type FileWords, readTextFile } from "./read-text-file.ts";
 
 interface JsonFileWords extends FileWords {
   readonly remedy: string;

@@ -1,8 +1,8 @@
 import { createReadStream } from "node:fs";
-import { QuireError } from "../../base/errors.js";
-import { MIB } from "../../base/limits.js";
-import { decoderOf } from "../../server/config/decoder.js";
-import { markedUnicode, unmarkedUnicode } from "../../server/config/unicode.js";
+import { QuireError } from "../../base/errors.ts";
+import { MIB } from "../../base/limits.ts";
+import { decoderOf } from "../../server/config/decoder.ts";
+import { markedUnicode, unmarkedUnicode } from "../../server/config/unicode.ts";
 
 const FILE_BYTES_MAX = 256 * MIB;
 

@@ -1,11 +1,11 @@
 /** The flags of `quire produce` for job ids and the retries of single jobs. */
 
-import { QuireError } from "../../base/errors.js";
-import { ifGiven } from "../../base/if-given.js";
-import { queueLimits } from "../../base/limits.js";
-import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.js";
-import type { SendOptions } from "../../client/index.js";
-import { durationWithin, numberWithin } from "./job-options.js";
+import { QuireError } from "../../base/errors.ts";
+import { ifGiven } from "../../base/if-given.ts";
+import { queueLimits } from "../../base/limits.ts";
+import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.ts";
+import type { SendOptions } from "../../client/index.ts";
+import { durationWithin, numberWithin } from "./job-options.ts";
 
 export const sendJobOptions = {
   "job-id": {

@@ -1,5 +1,5 @@
 /** Turns the rows of a table of settings into options of commands. */
-import type { SettingFlag, SettingRow } from "../../base/settings/setting-row.js";
+import type { SettingFlag, SettingRow } from "../../base/settings/setting-row.ts";
 
 type Described = { readonly describe: string };
 type OptionOf<Row> = Row extends

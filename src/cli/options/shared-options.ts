@@ -1,4 +1,4 @@
-import type { CompressionName } from "../../client/index.js";
+import type { CompressionName } from "../../client/index.ts";
 
 export const topicArgument = { topic: { type: "string", demandOption: true, describe: "Name of the topic" } } as const;
 export const groupArgument = {

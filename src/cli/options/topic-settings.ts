@@ -1,14 +1,14 @@
 /** The settings of a topic: as options of commands, and as rows of a table. */
 
 import type { InferredOptionTypes } from "yargs";
-import { QuireError } from "../../base/errors.js";
-import { isNumeric, type SettingFlag } from "../../base/settings/setting-row.js";
-import { formatBytes, formatDuration } from "../../base/text/exact-units.js";
-import { type CompactionSettings, compactionOf, hasRetention } from "../../base/topics/cleanup.js";
-import { type TopicSettingTable, topicSettingRows, usesAppendTime } from "../../base/topics/topic-settings.js";
-import type { TopicDescription, TopicSettings } from "../../client/index.js";
-import { flagOptions } from "./setting-flags.js";
-import { durationOf, sizeOf } from "./unit-options.js";
+import { QuireError } from "../../base/errors.ts";
+import { isNumeric, type SettingFlag } from "../../base/settings/setting-row.ts";
+import { formatBytes, formatDuration } from "../../base/text/exact-units.ts";
+import { type CompactionSettings, compactionOf, hasRetention } from "../../base/topics/cleanup.ts";
+import { type TopicSettingTable, topicSettingRows, usesAppendTime } from "../../base/topics/topic-settings.ts";
+import type { TopicDescription, TopicSettings } from "../../client/index.ts";
+import { flagOptions } from "./setting-flags.ts";
+import { durationOf, sizeOf } from "./unit-options.ts";
 
 const number = (describe: string) => ({ type: "number", requiresArg: true, describe }) as const;
 

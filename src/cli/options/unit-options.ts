@@ -2,9 +2,9 @@
  * Options whose values have a unit. Each function returns undefined for a text that is no such value, because the
  * caller knows the range and an example.
  */
-import { QuireError } from "../../base/errors.js";
-import { formatBytes, formatDuration } from "../../base/text/exact-units.js";
-import { durationAmbiguity, lenient, numberAmbiguity } from "../../base/text/parse-units.js";
+import { QuireError } from "../../base/errors.ts";
+import { formatBytes, formatDuration } from "../../base/text/exact-units.ts";
+import { durationAmbiguity, lenient, numberAmbiguity } from "../../base/text/parse-units.ts";
 
 /**
  * With these flags, the wrong reading of an ambiguous value deletes records, jobs or backups. The others only warn,

@@ -1,9 +1,9 @@
 /** Lets a command take the name of an AMQP queue or stream in place of the name of its topic. */
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { scopedTitle } from "../../base/topics/display-name.js";
-import type { Quire } from "../../client/index.js";
-import { type ConnectionArgs, withQuire } from "./connection.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { scopedTitle } from "../../base/topics/display-name.ts";
+import type { Quire } from "../../client/index.ts";
+import { type ConnectionArgs, withQuire } from "./connection.ts";
 
 export const vhostOption = {
   vhost: {

@@ -1,7 +1,7 @@
-import { shortened } from "../../base/shown.js";
-import { printable } from "../../base/text/fit-text.js";
-import { inlineYaml } from "../../tools/cluster-file/format/inline-yaml.js";
-import type { Plan } from "../../tools/cluster-file/plan-changes.js";
+import { shortened } from "../../base/shown.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import { inlineYaml } from "../../tools/cluster-file/format/inline-yaml.ts";
+import type { Plan } from "../../tools/cluster-file/plan-changes.ts";
 
 const SIGNS = { create: "+", update: "~", delete: "-" };
 const UNLISTED_MAX = 5;

@@ -1,8 +1,8 @@
 /** The result of an import, for people. */
-import { groupBy } from "../../base/algorithms/group-by.js";
-import { IMPORT_OUTCOMES, type ImportEntry, type ImportOutcome } from "../../base/import-entry.js";
-import { printable } from "../../base/text/fit-text.js";
-import { plural, table } from "./print.js";
+import { groupBy } from "../../base/algorithms/group-by.ts";
+import { IMPORT_OUTCOMES, type ImportEntry, type ImportOutcome } from "../../base/import-entry.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import { plural, table } from "./print.ts";
 
 /** The objects that are named for one reason. */
 const NAMED_MAX = 20;

@@ -1,4 +1,4 @@
-import { escapeControls, jsonText } from "./print.js";
+import { escapeControls, jsonText } from "./print.ts";
 
 /** A string, an empty object or list, a punctuation mark, or any other value. */
 const TOKEN = /"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:]+/g;

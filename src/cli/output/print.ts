@@ -1,8 +1,8 @@
 /** The output of commands: tables for people, JSON for programs. */
 import Table, { type TableConstructorOptions } from "cli-table3";
-import { printable, widthOf } from "../../base/text/fit-text.js";
+import { printable, widthOf } from "../../base/text/fit-text.ts";
 
-export { plural } from "../../base/text/format.js";
+export { plural } from "../../base/text/format.ts";
 
 /**
  * Formats aligned columns without lines between them, like `docker ps` and `kubectl get`. Replaces control characters.

@@ -1,7 +1,7 @@
 import progressBars from "cli-progress";
-import { systemClock } from "../../base/system-ports.js";
-import { formatDuration } from "../../base/text/format.js";
-import { printMessage } from "./print.js";
+import { systemClock } from "../../base/system-ports.ts";
+import { formatDuration } from "../../base/text/format.ts";
+import { printMessage } from "./print.ts";
 
 export interface ProgressBar {
   /**

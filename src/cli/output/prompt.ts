@@ -1,6 +1,6 @@
 import { createInterface } from "node:readline/promises";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { printMessage } from "./print.js";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { printMessage } from "./print.ts";
 
 interface Confirmation {
   /** A text that describes the change and its consequences. */

@@ -1,5 +1,5 @@
-import { systemClock } from "../../base/system-ports.js";
-import { plural, printMessage } from "./print.js";
+import { systemClock } from "../../base/system-ports.ts";
+import { plural, printMessage } from "./print.ts";
 
 const DRAW_MS = 200;
 const CLEAR_LINE = "\r\u001b[K";

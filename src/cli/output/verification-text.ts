@@ -1,8 +1,8 @@
 /** The output of `quire verify`. */
-import { formatBytes, formatDuration, plural } from "../../base/text/format.js";
-import { lastCycleText, nextCycleText } from "../../base/text/verification-words.js";
-import type { BrokerVerification, Problem, Quire, VerificationStatus } from "../../client/index.js";
-import { paragraph, table } from "./print.js";
+import { formatBytes, formatDuration, plural } from "../../base/text/format.ts";
+import { lastCycleText, nextCycleText } from "../../base/text/verification-words.ts";
+import type { BrokerVerification, Problem, Quire, VerificationStatus } from "../../client/index.ts";
+import { paragraph, table } from "./print.ts";
 
 export interface VerificationReport {
   readonly measuredMs: number;

@@ -4,9 +4,9 @@
  * error in a release that is too old.
  */
 try {
-  await import("../../base/algorithms/crc32.js");
+  await import("../../base/require-node.ts");
 } catch (tooOld) {
   console.error(tooOld instanceof Error ? tooOld.message : tooOld);
   process.exit(1);
 }
-await import("./main.js");
+await import("./main.ts");

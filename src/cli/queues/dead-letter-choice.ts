@@ -1,10 +1,10 @@
 /** Selects the dead letters of `queue dead retry` and `queue dead discard`. */
-import { QuireError } from "../../base/errors.js";
-import type { JobPlace } from "../../client/index.js";
-import { formatPlace } from "../../console/web/model/queues.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { parsePlace } from "../options/job-options.js";
-import { plural, printMessage } from "../output/print.js";
+import { QuireError } from "../../base/errors.ts";
+import type { JobPlace } from "../../client/index.ts";
+import { formatPlace } from "../../console/web/model/queues.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { parsePlace } from "../options/job-options.ts";
+import { plural, printMessage } from "../output/print.ts";
 
 export type DeadLetterChoice = "all" | readonly JobPlace[];
 

@@ -1,14 +1,14 @@
 /** Finds the queue group that a command names. */
 
-import { QuireError } from "../../base/errors.js";
-import { ifGiven } from "../../base/if-given.js";
-import { checkQueueGroupName } from "../../base/names.js";
-import { printable } from "../../base/text/fit-text.js";
-import { optionWords, shellWord } from "../../base/text/shell-word.js";
-import { type Displayed, scopedTitle, titleOf } from "../../base/topics/display-name.js";
-import { queueWords as wordsOfFound } from "../../base/topics/name-words.js";
-import type { Queue, QueueDescription, QueueSummary, Quire } from "../../client/index.js";
-import { type ConnectionArgs, withQuire } from "../options/connection.js";
+import { QuireError } from "../../base/errors.ts";
+import { ifGiven } from "../../base/if-given.ts";
+import { checkQueueGroupName } from "../../base/names.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import { optionWords, shellWord } from "../../base/text/shell-word.ts";
+import { type Displayed, scopedTitle, titleOf } from "../../base/topics/display-name.ts";
+import { queueWords as wordsOfFound } from "../../base/topics/name-words.ts";
+import type { Queue, QueueDescription, QueueSummary, Quire } from "../../client/index.ts";
+import { type ConnectionArgs, withQuire } from "../options/connection.ts";
 
 export const queueArgument = {
   group: { type: "string", demandOption: true, describe: "Name of the queue group or AMQP queue" },

@@ -1,10 +1,10 @@
-import { QuireError } from "../../base/errors.js";
-import { hasInexactNumber } from "../../base/has-inexact-number.js";
-import { isJsonObject } from "../../base/is-json-object.js";
-import { flowLimits } from "../../base/queues/flow-link.js";
-import { shown } from "../../base/shown.js";
-import type { Flow } from "../../client/index.js";
-import { parseTime } from "../options/parse-time.js";
+import { QuireError } from "../../base/errors.ts";
+import { hasInexactNumber } from "../../base/has-inexact-number.ts";
+import { isJsonObject } from "../../base/is-json-object.ts";
+import { flowLimits } from "../../base/queues/flow-link.ts";
+import { shown } from "../../base/shown.ts";
+import type { Flow } from "../../client/index.ts";
+import { parseTime } from "../options/parse-time.ts";
 
 /**
  * Converts the names of topics and the times in the file of a flow. The client checks the rest.

@@ -1,4 +1,4 @@
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 
 /**
  * Rethrows the error of a change that each partition makes separately, and says that the change may be made in part.

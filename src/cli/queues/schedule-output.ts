@@ -1,9 +1,9 @@
 /** What the commands for schedules share. */
-import type { ScheduleDescription } from "../../client/index.js";
-import { formatClock, formatDay } from "../../console/web/model/format.js";
-import { formatFromNow } from "../../console/web/model/queues.js";
-import { bytesField } from "../lines/json-record.js";
-import { topicArgument } from "../options/shared-options.js";
+import type { ScheduleDescription } from "../../client/index.ts";
+import { formatClock, formatDay } from "../../console/web/model/format.ts";
+import { formatFromNow } from "../../console/web/model/queues.ts";
+import { bytesField } from "../lines/json-record.ts";
+import { topicArgument } from "../options/shared-options.ts";
 
 export const scheduleArguments = {
   ...topicArgument,

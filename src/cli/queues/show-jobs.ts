@@ -1,18 +1,18 @@
 /** The output of `queue jobs` and `queue dead list`. */
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import { wholeCharacters } from "../../base/text/whole-characters.js";
-import type { JobDescription, JobState, QueueDescription } from "../../client/index.js";
-import { formatShare } from "../../console/web/model/format.js";
-import { countedJobs, formatFromNow, formatPlace } from "../../console/web/model/queues.js";
-import { bytesField } from "../lines/json-record.js";
-import { showReport, watchOption } from "../live/show-report.js";
-import { type ConnectionArgs, connectionOptions } from "../options/connection.js";
-import { numberWithin } from "../options/job-options.js";
-import { jsonOption } from "../options/shared-options.js";
-import { table } from "../output/print.js";
-import { findQueue, type QueueName, queueTitle, queueTopicOption, queueWords } from "./find-queue.js";
-import { bytesCell, textCell } from "./previews.js";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { wholeCharacters } from "../../base/text/whole-characters.ts";
+import type { JobDescription, JobState, QueueDescription } from "../../client/index.ts";
+import { formatShare } from "../../console/web/model/format.ts";
+import { countedJobs, formatFromNow, formatPlace } from "../../console/web/model/queues.ts";
+import { bytesField } from "../lines/json-record.ts";
+import { showReport, watchOption } from "../live/show-report.ts";
+import { type ConnectionArgs, connectionOptions } from "../options/connection.ts";
+import { numberWithin } from "../options/job-options.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import { table } from "../output/print.ts";
+import { findQueue, type QueueName, queueTitle, queueTopicOption, queueWords } from "./find-queue.ts";
+import { bytesCell, textCell } from "./previews.ts";
 
 const LIMIT = { min: 1, max: 100_000 };
 /** The widths of cells in columns. */

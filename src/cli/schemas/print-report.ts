@@ -1,7 +1,7 @@
-import { printable } from "../../base/text/fit-text.js";
-import type { CompatibilityReport } from "../../client/index.js";
-import { ExitCode } from "../command-line/exit-codes.js";
-import { print, printJson, prose } from "../output/print.js";
+import { printable } from "../../base/text/fit-text.ts";
+import type { CompatibilityReport } from "../../client/index.ts";
+import { ExitCode } from "../command-line/exit-codes.ts";
+import { print, printJson, prose } from "../output/print.ts";
 
 /**
  * Prints the result of a check, and lets the command fail unless the compatibility is proven.

@@ -1,7 +1,7 @@
 /** The arguments that the commands for schemas share, and the files that they name. */
 import { readFile } from "node:fs/promises";
-import { QuireError } from "../../base/errors.js";
-import type { Compatibility, SchemaSource } from "../../client/index.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Compatibility, SchemaSource } from "../../client/index.ts";
 
 export const subjectArgument = {
   subject: { type: "string", demandOption: true, describe: "Name of the subject, usually that of the topic" },

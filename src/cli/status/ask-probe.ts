@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
-import { QuireError } from "../../base/errors.js";
-import { askLocal, localUrl } from "../../console/server/ask-local.js";
-import type { Config } from "../../server/config/settings.js";
+import { QuireError } from "../../base/errors.ts";
+import { askLocal, localUrl } from "../../console/server/ask-local.ts";
+import type { Config } from "../../server/config/settings.ts";
 
 /** Longer than the time after which the probes themselves report a broker that hangs. */
 const TIMEOUT_MS = 8_000;

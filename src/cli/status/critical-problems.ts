@@ -1,10 +1,10 @@
 /** What the critical problems of a cluster mean for the words, the exit code and the wait of `quire cluster status`. */
 
-import { describeDisk } from "../../base/cluster/disk-health.js";
-import { capitalized } from "../../base/text/capitalized.js";
-import { printable } from "../../base/text/fit-text.js";
-import type { BrokerDescription, ClusterStatus, Problem } from "../../client/index.js";
-import { isComplete } from "./incomplete-replicas.js";
+import { describeDisk } from "../../base/cluster/disk-health.ts";
+import { capitalized } from "../../base/text/capitalized.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import type { BrokerDescription, ClusterStatus, Problem } from "../../client/index.ts";
+import { isComplete } from "./incomplete-replicas.ts";
 
 export const criticalProblems = ({ problems }: Pick<ClusterStatus, "problems">): Problem[] =>
   problems.filter(({ severity }) => severity === "critical");

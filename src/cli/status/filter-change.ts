@@ -3,9 +3,9 @@
  * filter of an application.
  */
 
-import { describeFilter, type Filter, isSameFilter } from "../../base/filters/filter.js";
-import { printable } from "../../base/text/fit-text.js";
-import type { Quire } from "../../client/index.js";
+import { describeFilter, type Filter, isSameFilter } from "../../base/filters/filter.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import type { Quire } from "../../client/index.ts";
 
 /**
  * Returns the warning to print once the group has accepted a consumer with `filter`. Undefined also if the group is

@@ -1,5 +1,5 @@
-import { formatDuration } from "../../base/text/format.js";
-import type { GroupPartitionDescription } from "../../client/index.js";
+import { formatDuration } from "../../base/text/format.ts";
+import type { GroupPartitionDescription } from "../../client/index.ts";
 
 export type Lag = Pick<GroupPartitionDescription, "lag" | "lagMs" | "recordsPerSecond" | "owner"> &
   Partial<Pick<GroupPartitionDescription, "committedMs" | "waitsFor">>;

@@ -1,12 +1,12 @@
 /** What `quire topic update --keep-order` shows before, during and after a growth. */
-import { systemClock } from "../../base/system-ports.js";
-import { describeGrowth } from "../../base/topics/describe-growth.js";
-import { growthInProgress } from "../../base/topics/growth.js";
-import type { Topic, TopicDescription, UpdateTopicOptions } from "../../client/index.js";
-import type { GrowthOutlook } from "../../console/api/messages.js";
-import { unorderedTitle, waitingTitle } from "../../console/web/model/growth.js";
-import { plural } from "../output/print.js";
-import { showProgressBar } from "../output/progress-bar.js";
+import { systemClock } from "../../base/system-ports.ts";
+import { describeGrowth } from "../../base/topics/describe-growth.ts";
+import { growthInProgress } from "../../base/topics/growth.ts";
+import type { Topic, TopicDescription, UpdateTopicOptions } from "../../client/index.ts";
+import type { GrowthOutlook } from "../../console/api/messages.ts";
+import { unorderedTitle, waitingTitle } from "../../console/web/model/growth.ts";
+import { plural } from "../output/print.ts";
+import { showProgressBar } from "../output/progress-bar.ts";
 
 const POLL_MS = 250;
 

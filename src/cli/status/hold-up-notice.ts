@@ -1,9 +1,9 @@
-import type { Timer } from "../../base/ports.js";
-import { systemClock } from "../../base/system-ports.js";
-import { printable } from "../../base/text/fit-text.js";
-import type { Quire } from "../../client/index.js";
-import { findHoldUp, type ReadPartitions } from "../../console/find-hold-up.js";
-import { printMessage } from "../output/print.js";
+import type { Timer } from "../../base/ports.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import type { Quire } from "../../client/index.ts";
+import { findHoldUp, type ReadPartitions } from "../../console/find-hold-up.ts";
+import { printMessage } from "../output/print.ts";
 
 const CHECK_MS = 2_000;
 

@@ -1,13 +1,13 @@
 /** Describes incomplete replicas, with one line for each broker that has any. */
 
-import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import { MIB } from "../../base/limits.js";
-import { formatBytes, formatDuration } from "../../base/text/format.js";
-import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.js";
-import type { Displayed } from "../../base/topics/display-name.js";
-import type { ClusterDescription, ReplicaCondition, TopicDescription } from "../../client/index.js";
-import { plural } from "../output/print.js";
-import { partitionCell } from "../output/served-queue-text.js";
+import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
+import { MIB } from "../../base/limits.ts";
+import { formatBytes, formatDuration } from "../../base/text/format.ts";
+import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.ts";
+import type { Displayed } from "../../base/topics/display-name.ts";
+import type { ClusterDescription, ReplicaCondition, TopicDescription } from "../../client/index.ts";
+import { plural } from "../output/print.ts";
+import { partitionCell } from "../output/served-queue-text.ts";
 
 const PLACES_MAX = 3;
 

@@ -1,5 +1,5 @@
-import type { ClusterDescription } from "../../client/index.js";
-import { plural } from "../output/print.js";
+import type { ClusterDescription } from "../../client/index.ts";
+import { plural } from "../output/print.ts";
 
 /**
  * Explains why the brokers have more partitions than the topics. Every partition either has one leader or counts as

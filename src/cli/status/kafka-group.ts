@@ -1,8 +1,8 @@
 /** A Quire group and a Kafka group can have the same name. `--kafka` selects the latter. */
 
-import { printable } from "../../base/text/fit-text.js";
-import type { GroupSummary, Quire } from "../../client/index.js";
-import { printMessage } from "../output/print.js";
+import { printable } from "../../base/text/fit-text.ts";
+import type { GroupSummary, Quire } from "../../client/index.ts";
+import { printMessage } from "../output/print.ts";
 
 export const kafkaOption = {
   kafka: { type: "boolean", default: false, describe: "The group is one of Kafka's clients" },

@@ -1,9 +1,9 @@
 /** What `quire cluster status` says about the listeners of the brokers. */
 
-import type { NamedListener } from "../../base/settings/protocol-settings.js";
-import type { ClusterDescription } from "../../client/index.js";
-import { allListeners } from "../../node/settings.js";
-import { clientsOf } from "../../server/config/listeners.js";
+import type { NamedListener } from "../../base/settings/protocol-settings.ts";
+import type { ClusterDescription } from "../../client/index.ts";
+import { allListeners } from "../../node/settings.ts";
+import { clientsOf } from "../../server/config/listeners.ts";
 
 type Described = ClusterDescription["brokers"][number];
 type Broker = Pick<Described, "nodeId" | "listeners"> & Partial<Pick<Described, "alive" | "incompleteReplicas">>;

@@ -1,13 +1,13 @@
 /** Finds out whether the change of a topic is in effect. The controller accepts it before its partitions follow. */
 
-import { toQuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { systemClock } from "../../base/system-ports.js";
-import { delay } from "../../base/waiting.js";
-import type { Quire, TopicDescription } from "../../client/index.js";
-import { formerQuorums, pendingPartitions, pendingQuorums } from "../../console/web/model/pending-change.js";
-import { forEachLimited } from "../../tools/backup/for-each-limited.js";
-import { paragraph, plural, print, printJson, printMessage } from "../output/print.js";
+import { toQuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { delay } from "../../base/waiting.ts";
+import type { Quire, TopicDescription } from "../../client/index.ts";
+import { formerQuorums, pendingPartitions, pendingQuorums } from "../../console/web/model/pending-change.ts";
+import { forEachLimited } from "../../tools/backup/for-each-limited.ts";
+import { paragraph, plural, print, printJson, printMessage } from "../output/print.ts";
 
 /** Partitions with all their brokers change their quorums and elect their first leaders within this time. */
 const EFFECT_MS_MAX = 3_000;

@@ -3,11 +3,11 @@
  * warnings. A warning never changes its exit code, because scripts wait for it between restarts.
  */
 
-import { formatCount } from "../../base/text/format.js";
-import type { ClusterStatistics, Problem, Quire } from "../../client/index.js";
-import { blocksReadersOf } from "../../console/web/model/blocked-readers.js";
-import { EXAMPLES_MAX, problemEntries } from "../../console/web/model/problem-entries.js";
-import { isForPerson } from "../output/print.js";
+import { formatCount } from "../../base/text/format.ts";
+import type { ClusterStatistics, Problem, Quire } from "../../client/index.ts";
+import { blocksReadersOf } from "../../console/web/model/blocked-readers.ts";
+import { EXAMPLES_MAX, problemEntries } from "../../console/web/model/problem-entries.ts";
+import { isForPerson } from "../output/print.ts";
 
 export interface SecurityWarning extends Pick<Problem, "kind" | "summary" | "remedy"> {
   /** The number of all warnings of this kind. Present if the broker has listed only some of them. */

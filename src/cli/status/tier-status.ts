@@ -1,8 +1,8 @@
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import { formatBytes, formatCount, formatDuration, formatShare, plural } from "../../base/text/format.js";
-import { sumStores, sumTiers } from "../../base/topics/tier-sums.js";
-import type { ClusterStatistics, PartitionStatistics, Quire } from "../../client/index.js";
-import { paragraph, properties } from "../output/print.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { formatBytes, formatCount, formatDuration, formatShare, plural } from "../../base/text/format.ts";
+import { sumStores, sumTiers } from "../../base/topics/tier-sums.ts";
+import type { ClusterStatistics, PartitionStatistics, Quire } from "../../client/index.ts";
+import { paragraph, properties } from "../output/print.ts";
 
 export interface TierStatus extends Pick<ClusterStatistics, "brokers" | "problems"> {
   readonly partitions: readonly PartitionStatistics[];

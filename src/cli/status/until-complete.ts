@@ -1,10 +1,10 @@
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { Backoff } from "../../base/retry.js";
-import { systemClock } from "../../base/system-ports.js";
-import { delay } from "../../base/waiting.js";
-import type { CallLimits, ClusterDescription, Quire } from "../../client/index.js";
-import { plural } from "../output/print.js";
-import { isComplete, missingInCluster } from "./incomplete-replicas.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { Backoff } from "../../base/retry.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { delay } from "../../base/waiting.ts";
+import type { CallLimits, ClusterDescription, Quire } from "../../client/index.ts";
+import { plural } from "../output/print.ts";
+import { isComplete, missingInCluster } from "./incomplete-replicas.ts";
 
 interface WaitLimits {
   /** Default: no limit. */
@@ -94,7 +94,7 @@ export async function untilClusterComplete(
   addresses: readonly string[],
   options: Pick<UntilCompleteOptions, "signal"> & Required<Pick<UntilCompleteOptions, "brokers" | "timeoutMs">>,
 ): Promise<void> {
-  const { connect } = await import("../../client/index.js");
+  const { connect } = await import("../../client/index.ts");
   const { timeoutMs, signal } = options;
   const quire = await connect({
     brokers: addresses,

@@ -1,16 +1,16 @@
 /** `quire cluster status --wait`, which scripts run before they stop the next broker. */
 
-import { QuireError, type Reason, toQuireError } from "../../base/errors.js";
-import { holdProcess, systemClock } from "../../base/system-ports.js";
-import { formatBytes, formatDuration } from "../../base/text/format.js";
-import { delay } from "../../base/waiting.js";
-import type { ClusterStatus, Quire } from "../../client/index.js";
-import { TIMEOUT_MS_MAX } from "../options/connection.js";
-import { plural, printMessage } from "../output/print.js";
-import { showProgressBar } from "../output/progress-bar.js";
-import { allowsRestart, restartObstacles } from "./critical-problems.js";
-import { isComplete, isUnreported, missingInCluster } from "./incomplete-replicas.js";
-import { pollCluster } from "./until-complete.js";
+import { QuireError, type Reason, toQuireError } from "../../base/errors.ts";
+import { holdProcess, systemClock } from "../../base/system-ports.ts";
+import { formatBytes, formatDuration } from "../../base/text/format.ts";
+import { delay } from "../../base/waiting.ts";
+import type { ClusterStatus, Quire } from "../../client/index.ts";
+import { TIMEOUT_MS_MAX } from "../options/connection.ts";
+import { plural, printMessage } from "../output/print.ts";
+import { showProgressBar } from "../output/progress-bar.ts";
+import { allowsRestart, restartObstacles } from "./critical-problems.ts";
+import { isComplete, isUnreported, missingInCluster } from "./incomplete-replicas.ts";
+import { pollCluster } from "./until-complete.ts";
 
 const WAIT_IS_ENDLESS =
   "--wait cannot end before all brokers of release 0.1.0 are upgraded; see quire cluster status without it";

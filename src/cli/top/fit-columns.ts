@@ -1,5 +1,5 @@
-import { fitText, printable, widthOf } from "../../base/text/fit-text.js";
-import { type Line, type Span, textOf } from "../live/styled-line.js";
+import { fitText, printable, widthOf } from "../../base/text/fit-text.ts";
+import { type Line, type Span, textOf } from "../live/styled-line.ts";
 
 export interface Column<Row> {
   readonly head: string;

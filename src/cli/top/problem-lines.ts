@@ -1,10 +1,10 @@
-import { printable, wrapText } from "../../base/text/fit-text.js";
-import type { ClusterStatistics } from "../../client/index.js";
-import { formatTime } from "../../console/web/model/format.js";
-import { EXAMPLES_MAX, type ProblemEntry, problemEntries } from "../../console/web/model/problem-entries.js";
-import type { Line } from "../live/styled-line.js";
-import { plural } from "../output/print.js";
-import { MARKS } from "./top-columns.js";
+import { printable, wrapText } from "../../base/text/fit-text.ts";
+import type { ClusterStatistics } from "../../client/index.ts";
+import { formatTime } from "../../console/web/model/format.ts";
+import { EXAMPLES_MAX, type ProblemEntry, problemEntries } from "../../console/web/model/problem-entries.ts";
+import type { Line } from "../live/styled-line.ts";
+import { plural } from "../output/print.ts";
+import { MARKS } from "./top-columns.ts";
 
 export interface ProblemLayout {
   /** Whether the problems of one kind are one entry. */

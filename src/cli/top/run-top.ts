@@ -1,18 +1,18 @@
-import { toQuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import { formatClock } from "../../console/web/model/format.js";
-import { Latest } from "../live/latest.js";
-import { repeat } from "../live/repeat.js";
-import { type LiveView, runLive } from "../live/run-live.js";
-import { scroll } from "../live/scroll.js";
-import { formatLine } from "../live/styled-line.js";
-import { openTerminal } from "../live/terminal.js";
-import { untilInterrupted } from "../live/until-interrupted.js";
-import { type ConnectionArgs, withQuire } from "../options/connection.js";
-import { print, printJson, printMessage } from "../output/print.js";
-import { plainLines, topLines } from "./top-lines.js";
-import { ROWS_MAX, type StatisticsSource, type TopSample, takeSample } from "./top-sample.js";
-import { INITIAL_STATE, pressed, type TopState, type ViewName } from "./top-state.js";
+import { toQuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { formatClock } from "../../console/web/model/format.ts";
+import { Latest } from "../live/latest.ts";
+import { repeat } from "../live/repeat.ts";
+import { type LiveView, runLive } from "../live/run-live.ts";
+import { scroll } from "../live/scroll.ts";
+import { formatLine } from "../live/styled-line.ts";
+import { openTerminal } from "../live/terminal.ts";
+import { untilInterrupted } from "../live/until-interrupted.ts";
+import { type ConnectionArgs, withQuire } from "../options/connection.ts";
+import { print, printJson, printMessage } from "../output/print.ts";
+import { plainLines, topLines } from "./top-lines.ts";
+import { ROWS_MAX, type StatisticsSource, type TopSample, takeSample } from "./top-sample.ts";
+import { INITIAL_STATE, pressed, type TopState, type ViewName } from "./top-state.ts";
 
 interface TopArgs extends ConnectionArgs {
   readonly view: ViewName;

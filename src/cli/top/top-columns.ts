@@ -9,8 +9,8 @@ import {
   formatRate,
   formatShare,
   UNKNOWN,
-} from "../../base/text/format.js";
-import { shownKind, shownName } from "../../base/topics/display-name.js";
+} from "../../base/text/format.ts";
+import { shownKind, shownName } from "../../base/topics/display-name.ts";
 import type {
   BrokerStatistics,
   GroupStatistics,
@@ -19,14 +19,14 @@ import type {
   StalledPartition,
   TopicStatistics,
   Traffic,
-} from "../../client/index.js";
-import { diskUse, QUANTITIES } from "../../console/web/model/broker-resources.js";
-import { standOuts } from "../../console/web/model/comparison.js";
-import { type ConditionText, lagTrend, topicHealth } from "../../console/web/model/conditions.js";
-import { sourceName } from "../../console/web/model/load.js";
-import { formatOldest, formatReported, queueCondition } from "../../console/web/model/queues.js";
-import type { Span } from "../live/styled-line.js";
-import type { Column } from "./fit-columns.js";
+} from "../../client/index.ts";
+import { diskUse, QUANTITIES } from "../../console/web/model/broker-resources.ts";
+import { standOuts } from "../../console/web/model/comparison.ts";
+import { type ConditionText, lagTrend, topicHealth } from "../../console/web/model/conditions.ts";
+import { sourceName } from "../../console/web/model/load.ts";
+import { formatOldest, formatReported, queueCondition } from "../../console/web/model/queues.ts";
+import type { Span } from "../live/styled-line.ts";
+import type { Column } from "./fit-columns.ts";
 
 /** The marks of conditions. The colours only repeat what the marks and texts say. */
 export const MARKS = {

@@ -1,14 +1,14 @@
 /** The screen of `quire top`. */
 
-import { widthOf } from "../../base/text/fit-text.js";
-import { formatByteRate, formatCount, formatRate, formatShare, UNKNOWN } from "../../base/text/format.js";
-import type { ClusterStatistics } from "../../client/index.js";
-import { diskUse } from "../../console/web/model/broker-resources.js";
-import type { Size } from "../live/run-live.js";
-import { type Line, type Span, textOf } from "../live/styled-line.js";
-import { isForPerson, plural } from "../output/print.js";
-import { fitColumns, type Part } from "./fit-columns.js";
-import { type ProblemLayout, problemLines } from "./problem-lines.js";
+import { widthOf } from "../../base/text/fit-text.ts";
+import { formatByteRate, formatCount, formatRate, formatShare, UNKNOWN } from "../../base/text/format.ts";
+import type { ClusterStatistics } from "../../client/index.ts";
+import { diskUse } from "../../console/web/model/broker-resources.ts";
+import type { Size } from "../live/run-live.ts";
+import { type Line, type Span, textOf } from "../live/styled-line.ts";
+import { isForPerson, plural } from "../output/print.ts";
+import { fitColumns, type Part } from "./fit-columns.ts";
+import { type ProblemLayout, problemLines } from "./problem-lines.ts";
 import {
   BYTE_RATE_WIDTH,
   brokerColumns,
@@ -16,9 +16,9 @@ import {
   loadColumns,
   queueColumns,
   topicColumns,
-} from "./top-columns.js";
-import type { TopRows, TopSample } from "./top-sample.js";
-import { ORDERS, type TopState, VIEWS } from "./top-state.js";
+} from "./top-columns.ts";
+import type { TopRows, TopSample } from "./top-sample.ts";
+import { ORDERS, type TopState, VIEWS } from "./top-state.ts";
 
 /** The part of the screen that problems may take. The list gets the other lines. */
 const PROBLEMS_SHARE = 0.4;

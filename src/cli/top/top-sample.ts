@@ -6,11 +6,11 @@ import type {
   QueueStatistics,
   Statistics,
   TopicStatistics,
-} from "../../client/index.js";
-import { diskUse } from "../../console/web/model/broker-resources.js";
-import { missingLoadTexts, sourceName } from "../../console/web/model/load.js";
-import { clientText } from "./top-columns.js";
-import type { OrderOf, TopState } from "./top-state.js";
+} from "../../client/index.ts";
+import { diskUse } from "../../console/web/model/broker-resources.ts";
+import { missingLoadTexts, sourceName } from "../../console/web/model/load.ts";
+import { clientText } from "./top-columns.ts";
+import type { OrderOf, TopState } from "./top-state.ts";
 
 /** The part of the client that `quire top` uses. */
 export type StatisticsSource = Pick<Statistics, "cluster" | "topics" | "groups" | "queues" | "load">;

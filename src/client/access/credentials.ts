@@ -1,7 +1,7 @@
-import { QuireError } from "../../base/errors.js";
-import type { Clock, Logger, Timer } from "../../base/ports.js";
-import type { Login } from "../options/security-options.js";
-import { PassingError } from "./refusal.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock, Logger, Timer } from "../../base/ports.ts";
+import type { Login } from "../options/security-options.ts";
+import { PassingError } from "./refusal.ts";
 
 /** One value of the header `authorization`, and what the brokers have made of it. */
 export interface Credential {

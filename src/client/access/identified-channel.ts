@@ -1,10 +1,10 @@
 import type { EventEmitter } from "node:events";
 import type * as grpc from "@grpc/grpc-js";
-import { GrpcStatus, type QuireError } from "../../base/errors.js";
-import { fromGrpcError } from "../../wire/status.js";
-import type { Channel, RpcClient } from "../../wire/transport.js";
-import type { Credentials } from "./credentials.js";
-import { PassingError } from "./refusal.js";
+import { GrpcStatus, type QuireError } from "../../base/errors.ts";
+import { fromGrpcError } from "../../wire/status.ts";
+import type { Channel, RpcClient } from "../../wire/transport.ts";
+import type { Credentials } from "./credentials.ts";
+import { PassingError } from "./refusal.ts";
 
 /** Learns from one call whether the broker accepts its credential. */
 interface Observer {

@@ -1,5 +1,5 @@
 /** Tells the security errors that end an operation from those that the client overcomes by itself. */
-import { QuireError, type Retry } from "../../base/errors.js";
+import { QuireError, type Retry } from "../../base/errors.ts";
 
 /**
  * A security error after which a retry can succeed: with a new secret, or at another broker. It keeps its reason, for

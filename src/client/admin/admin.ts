@@ -1,18 +1,18 @@
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { checkTopicName } from "../../base/names.js";
-import { requireFeature } from "../../base/refusals.js";
-import { eitherOf, isNumeric, snakeCase } from "../../base/settings/setting-row.js";
-import { shown } from "../../base/shown.js";
-import { featuresOfSettings, TOPIC_SETTING_NAMES, topicSettingRows } from "../../base/topics/topic-settings.js";
-import type { TopicMessage } from "../../wire/generated/messages.js";
-import { settingPaths, settingsMessage } from "../../wire/messages/topic-settings-message.js";
-import { adminService, clusterService } from "../../wire/services.js";
-import { type CallLimits, LIMIT_NAMES } from "../connection/calls.js";
-import type { Metadata } from "../connection/metadata.js";
-import { checkNames, refuse } from "../options/option-checks.js";
-import { allPages } from "../shared/all-pages.js";
-import { type ClusterDescription, clusterDescription } from "./cluster-description.js";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { checkTopicName } from "../../base/names.ts";
+import { requireFeature } from "../../base/refusals.ts";
+import { eitherOf, isNumeric, snakeCase } from "../../base/settings/setting-row.ts";
+import { shown } from "../../base/shown.ts";
+import { featuresOfSettings, TOPIC_SETTING_NAMES, topicSettingRows } from "../../base/topics/topic-settings.ts";
+import type { TopicMessage } from "../../wire/generated/messages.ts";
+import { settingPaths, settingsMessage } from "../../wire/messages/topic-settings-message.ts";
+import { adminService, clusterService } from "../../wire/services.ts";
+import { type CallLimits, LIMIT_NAMES } from "../connection/calls.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import { checkNames, refuse } from "../options/option-checks.ts";
+import { allPages } from "../shared/all-pages.ts";
+import { type ClusterDescription, clusterDescription } from "./cluster-description.ts";
 import {
   type CreateTopicOptions,
   type DescribeTopicOptions,
@@ -20,7 +20,7 @@ import {
   type TopicDescription,
   topicDescription,
   type UpdateTopicOptions,
-} from "./topic-description.js";
+} from "./topic-description.ts";
 
 const COUNT_NAMES = ["partitions", "replicas", "writeQuorum", "readQuorum"] as const;
 const UPDATE_NAMES = ["partitions", "replicas", "writeQuorum", "readQuorum", "settings"] as const;

@@ -3,17 +3,17 @@ import {
   type ConnectionDescription,
   type ConnectionOrder,
   type ConnectionSelection,
-} from "../../base/connections/connection-description.js";
-import { parseConnectionId } from "../../base/connections/connection-id.js";
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { shown } from "../../base/shown.js";
-import { connectionFrom } from "../../wire/messages/connection-messages.js";
-import { connectionService } from "../../wire/services.js";
-import type { CallLimits } from "../connection/calls.js";
-import type { Metadata } from "../connection/metadata.js";
-import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
-import type { StatisticsPage } from "./statistics-page.js";
+} from "../../base/connections/connection-description.ts";
+import { parseConnectionId } from "../../base/connections/connection-id.ts";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { shown } from "../../base/shown.ts";
+import { connectionFrom } from "../../wire/messages/connection-messages.ts";
+import { connectionService } from "../../wire/services.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.ts";
+import type { StatisticsPage } from "./statistics-page.ts";
 
 export interface ListConnectionsOptions extends ConnectionSelection, CallLimits {
   /**

@@ -1,14 +1,14 @@
-import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
-import { type DiskHealth, diskHealthOfNumber } from "../../base/cluster/disk-health.js";
-import { hasListeners, listenersIn } from "../../base/cluster/listener-addresses.js";
-import { conditionOfNumber, type ReplicaCondition } from "../../base/cluster/replica-condition.js";
-import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import type { DisplayName } from "../../base/topics/display-name.js";
+import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.ts";
+import { type DiskHealth, diskHealthOfNumber } from "../../base/cluster/disk-health.ts";
+import { hasListeners, listenersIn } from "../../base/cluster/listener-addresses.ts";
+import { conditionOfNumber, type ReplicaCondition } from "../../base/cluster/replica-condition.ts";
+import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
+import type { DisplayName } from "../../base/topics/display-name.ts";
 import type {
   BrokerDescriptionMessage as BrokerMessage,
   DescribeClusterResponse,
   ReplicaStateMessage,
-} from "../../wire/generated/messages.js";
+} from "../../wire/generated/messages.ts";
 
 export interface ReplicaDescription {
   /** The node id of the replica's broker. */

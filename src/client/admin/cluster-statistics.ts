@@ -1,18 +1,18 @@
-import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
-import { type DiskHealth, diskHealthOfNumber } from "../../base/cluster/disk-health.js";
-import { hasListeners } from "../../base/cluster/listener-addresses.js";
-import type { VerificationStatus } from "../../base/cluster/verification-status.js";
-import type { DisplayName } from "../../base/topics/display-name.js";
+import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.ts";
+import { type DiskHealth, diskHealthOfNumber } from "../../base/cluster/disk-health.ts";
+import { hasListeners } from "../../base/cluster/listener-addresses.ts";
+import type { VerificationStatus } from "../../base/cluster/verification-status.ts";
+import type { DisplayName } from "../../base/topics/display-name.ts";
 import type {
   BrokerStatisticsMessage,
   GetClusterStatisticsResponse,
   ProblemMessage,
   VerificationStatusMessage,
-} from "../../wire/generated/messages.js";
-import { ProblemSeverityCode } from "../../wire/messages/statistics-messages.js";
-import type { CallLimits } from "../connection/calls.js";
-import type { StoreStatistics } from "./tier-statistics.js";
-import type { Traffic } from "./topic-statistics.js";
+} from "../../wire/generated/messages.ts";
+import { ProblemSeverityCode } from "../../wire/messages/statistics-messages.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import type { StoreStatistics } from "./tier-statistics.ts";
+import type { Traffic } from "./topic-statistics.ts";
 
 /**
  * A broker and its resources. Everything after `alive` is undefined while the broker does not report it, for example

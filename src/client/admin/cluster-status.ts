@@ -1,21 +1,21 @@
 /** Asks all brokers for their views of the cluster. `merge-views.ts` decides what the answers mean. */
 
-import { linkProblems } from "../../base/cluster/broken-links.js";
-import { toQuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { notConnected } from "../../base/refusals.js";
-import { abortable, pause, withAnySignal } from "../../base/waiting.js";
-import { callUnary } from "../../wire/call.js";
-import type { DescribeClusterRequest, DescribeClusterResponse } from "../../wire/generated/messages.js";
-import { clusterService, statisticsService } from "../../wire/services.js";
-import { type CallLimits, LIMIT_NAMES } from "../connection/calls.js";
-import type { Connections } from "../connection/connections.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import { checkNames } from "../options/option-checks.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import { clusterDescription } from "./cluster-description.js";
-import { type ClusterStatistics, clusterStatistics, type Problem } from "./cluster-statistics.js";
+import { linkProblems } from "../../base/cluster/broken-links.ts";
+import { toQuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { notConnected } from "../../base/refusals.ts";
+import { abortable, pause, withAnySignal } from "../../base/waiting.ts";
+import { callUnary } from "../../wire/call.ts";
+import type { DescribeClusterRequest, DescribeClusterResponse } from "../../wire/generated/messages.ts";
+import { clusterService, statisticsService } from "../../wire/services.ts";
+import { type CallLimits, LIMIT_NAMES } from "../connection/calls.ts";
+import type { Connections } from "../connection/connections.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import { checkNames } from "../options/option-checks.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import { clusterDescription } from "./cluster-description.ts";
+import { type ClusterStatistics, clusterStatistics, type Problem } from "./cluster-statistics.ts";
 import {
   type BrokerView,
   chooseExaminers,
@@ -23,7 +23,7 @@ import {
   isUpheld,
   type MergedViews,
   mergeViews,
-} from "./merge-views.js";
+} from "./merge-views.ts";
 
 /**
  * The state of the cluster, according to all brokers that have answered. A broker is `alive` if it has answered, or if

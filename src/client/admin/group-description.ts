@@ -1,15 +1,15 @@
-import type { QuireError } from "../../base/errors.js";
-import { type Filter, normalFilter } from "../../base/filters/filter.js";
-import type { PartitionWait } from "../../base/topics/partition-wait.js";
+import type { QuireError } from "../../base/errors.ts";
+import { type Filter, normalFilter } from "../../base/filters/filter.ts";
+import type { PartitionWait } from "../../base/topics/partition-wait.ts";
 import type {
   GroupMemberMessage,
   GroupPartitionMessage,
   GroupSummaryMessage,
   OffsetFetchAnswerMessage,
-} from "../../wire/generated/messages.js";
-import { AssignmentStrategyCode, GroupStateCode, partitionWaitFrom } from "../../wire/messages/group-messages.js";
-import { fromStatus } from "../../wire/status.js";
-import type { Strategy } from "../consume/consume-options.js";
+} from "../../wire/generated/messages.ts";
+import { AssignmentStrategyCode, GroupStateCode, partitionWaitFrom } from "../../wire/messages/group-messages.ts";
+import { fromStatus } from "../../wire/status.ts";
+import type { Strategy } from "../consume/consume-options.ts";
 
 /**
  * The state of a consumer group.

@@ -1,5 +1,5 @@
-import type { GroupStatisticsMessage, StalledPartitionMessage } from "../../wire/generated/messages.js";
-import type { PageOptions } from "./statistics-page.js";
+import type { GroupStatisticsMessage, StalledPartitionMessage } from "../../wire/generated/messages.ts";
+import type { PageOptions } from "./statistics-page.ts";
 
 /** A partition in which a consumer group makes no progress, although it has unprocessed records. */
 export interface StalledPartition {

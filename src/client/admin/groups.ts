@@ -1,13 +1,13 @@
-import { QuireError } from "../../base/errors.js";
-import { checkGroupName } from "../../base/names.js";
-import type { ResetAnswerMessage } from "../../wire/generated/messages.js";
-import { groupService } from "../../wire/services.js";
-import { fromStatus } from "../../wire/status.js";
-import type { CallLimits } from "../connection/calls.js";
-import type { Metadata } from "../connection/metadata.js";
-import { checkNames, refuse } from "../options/option-checks.js";
-import { type TopicPosition, toPositionMessage } from "../read/topic-position.js";
-import { allPages } from "../shared/all-pages.js";
+import { QuireError } from "../../base/errors.ts";
+import { checkGroupName } from "../../base/names.ts";
+import type { ResetAnswerMessage } from "../../wire/generated/messages.ts";
+import { groupService } from "../../wire/services.ts";
+import { fromStatus } from "../../wire/status.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import { checkNames, refuse } from "../options/option-checks.ts";
+import { type TopicPosition, toPositionMessage } from "../read/topic-position.ts";
+import { allPages } from "../shared/all-pages.ts";
 import {
   type GroupDescription,
   type GroupSummary,
@@ -15,7 +15,7 @@ import {
   kafkaPartitionDescription,
   memberDescription,
   partitionDescription,
-} from "./group-description.js";
+} from "./group-description.ts";
 
 export interface GroupOptions extends CallLimits {
   /** Whether the name is the id of a group of Kafka's clients. Default: false. */

@@ -1,4 +1,4 @@
-import type { GetHistoryResponse } from "../../wire/generated/messages.js";
+import type { GetHistoryResponse } from "../../wire/generated/messages.ts";
 
 /** What a history is about: the cluster, a broker, a topic, a consumer group, or a queue group of a topic. */
 export type HistorySubject =

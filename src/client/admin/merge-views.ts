@@ -3,10 +3,10 @@
  * of a broken link nor its leaders, so a view proves what works, but not what is down.
  */
 
-import { type BrokenLink, type Connectivity, connectivityOf, type Links } from "../../base/cluster/broken-links.js";
-import type { ReplicaCondition } from "../../base/cluster/replica-condition.js";
-import type { BrokerDescription, ClusterDescription } from "./cluster-description.js";
-import type { Problem } from "./cluster-statistics.js";
+import { type BrokenLink, type Connectivity, connectivityOf, type Links } from "../../base/cluster/broken-links.ts";
+import type { ReplicaCondition } from "../../base/cluster/replica-condition.ts";
+import type { BrokerDescription, ClusterDescription } from "./cluster-description.ts";
+import type { Problem } from "./cluster-statistics.ts";
 
 /** The cluster as one broker sees it. */
 export interface BrokerView {

@@ -1,13 +1,13 @@
 /** The types of `Quire.admin`, and their conversion from messages. */
-import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
-import type { DisplayName } from "../../base/topics/display-name.js";
+import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.ts";
+import type { DisplayName } from "../../base/topics/display-name.ts";
 import type {
   GetBrokerStateResponse,
   ListMovesResponse,
   PartitionTargetMessage,
   PlanMovesResponse,
-} from "../../wire/generated/messages.js";
-import { MOVE_PHASES } from "../../wire/messages/operations-messages.js";
+} from "../../wire/generated/messages.ts";
+import { MOVE_PHASES } from "../../wire/messages/operations-messages.ts";
 
 /** The brokers on which a partition is to be. */
 export interface PartitionTarget {

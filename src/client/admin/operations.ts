@@ -1,22 +1,22 @@
-import { type BrokerStateName, brokerStateNumber } from "../../base/cluster/broker-state.js";
-import type { RequestedVerification, VerificationStatus } from "../../base/cluster/verification-status.js";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { limits as bounds } from "../../base/limits.js";
-import type { Clock } from "../../base/ports.js";
-import { featureRefusal } from "../../base/refusals.js";
-import { Backoff } from "../../base/retry.js";
-import type { ClusterCompatibility } from "../../base/settings/compatibility.js";
-import { shown } from "../../base/shown.js";
-import { pause } from "../../base/waiting.js";
-import type { PartitionTargetMessage, PlanMovesRequest } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { UnaryMethod } from "../../wire/method.js";
-import { operationsService, statisticsService } from "../../wire/services.js";
-import { type CallLimits, LIMIT_NAMES } from "../connection/calls.js";
-import type { Metadata } from "../connection/metadata.js";
-import { checkNames, refuse } from "../options/option-checks.js";
-import { clusterStatistics } from "./cluster-statistics.js";
+import { type BrokerStateName, brokerStateNumber } from "../../base/cluster/broker-state.ts";
+import type { RequestedVerification, VerificationStatus } from "../../base/cluster/verification-status.ts";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { limits as bounds } from "../../base/limits.ts";
+import type { Clock } from "../../base/ports.ts";
+import { featureRefusal } from "../../base/refusals.ts";
+import { Backoff } from "../../base/retry.ts";
+import type { ClusterCompatibility } from "../../base/settings/compatibility.ts";
+import { shown } from "../../base/shown.ts";
+import { pause } from "../../base/waiting.ts";
+import type { PartitionTargetMessage, PlanMovesRequest } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { UnaryMethod } from "../../wire/method.ts";
+import { operationsService, statisticsService } from "../../wire/services.ts";
+import { type CallLimits, LIMIT_NAMES } from "../connection/calls.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import { checkNames, refuse } from "../options/option-checks.ts";
+import { clusterStatistics } from "./cluster-statistics.ts";
 import {
   type BrokerProgress,
   brokerProgress,
@@ -28,7 +28,7 @@ import {
   movePlan,
   moveTotals,
   type PartitionTarget,
-} from "./move-description.js";
+} from "./move-description.ts";
 
 /** Without `topic`, all moves are selected. */
 export interface MoveSelection {

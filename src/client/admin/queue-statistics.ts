@@ -1,6 +1,6 @@
-import type { QueueStatisticsMessage } from "../../wire/generated/messages.js";
-import type { JobState, QueueDescription } from "../queue/queue-description.js";
-import type { PageOptions } from "./statistics-page.js";
+import type { QueueStatisticsMessage } from "../../wire/generated/messages.ts";
+import type { JobState, QueueDescription } from "../queue/queue-description.ts";
+import type { PageOptions } from "./statistics-page.ts";
 
 export interface QueueStatistics
   extends Pick<

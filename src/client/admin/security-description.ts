@@ -1,4 +1,4 @@
-import type { AccessRule, CredentialKind } from "../../base/access/access.js";
+import type { AccessRule, CredentialKind } from "../../base/access/access.ts";
 
 /** The identity and the rights of a client. */
 export interface Caller {

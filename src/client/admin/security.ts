@@ -1,23 +1,23 @@
-import type { AccessRule, CredentialKind, Quota } from "../../base/access/access.js";
-import { QuireError, type Reason } from "../../base/errors.js";
-import { features } from "../../base/feature-level.js";
-import { featureRefusal } from "../../base/refusals.js";
-import type { SetUserRequest } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { UnaryMethod } from "../../wire/method.js";
-import { securityService } from "../../wire/services.js";
-import { type CallLimits, type Calls, LIMIT_NAMES } from "../connection/calls.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
-import { plaintextError } from "../options/security-options.js";
-import { allPages } from "../shared/all-pages.js";
+import type { AccessRule, CredentialKind, Quota } from "../../base/access/access.ts";
+import { QuireError, type Reason } from "../../base/errors.ts";
+import { features } from "../../base/feature-level.ts";
+import { featureRefusal } from "../../base/refusals.ts";
+import type { SetUserRequest } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { UnaryMethod } from "../../wire/method.ts";
+import { securityService } from "../../wire/services.ts";
+import { type CallLimits, type Calls, LIMIT_NAMES } from "../connection/calls.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.ts";
+import { plaintextError } from "../options/security-options.ts";
+import { allPages } from "../shared/all-pages.ts";
 import {
   type Caller,
   type CreatedToken,
   tokenDescription,
   type UserDescription,
   userDescription,
-} from "./security-description.js";
+} from "./security-description.ts";
 
 export interface CreateUserOptions extends CallLimits {
   /** Default: none. The user can then log in with a token or a certificate. */

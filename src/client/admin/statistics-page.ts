@@ -1,4 +1,4 @@
-import type { CallLimits } from "../connection/calls.js";
+import type { CallLimits } from "../connection/calls.ts";
 
 /** One page of a list. */
 export interface StatisticsPage<Item> {

@@ -1,29 +1,29 @@
-import { QuireError } from "../../base/errors.js";
-import type { ClusterLoad } from "../../base/load/load-source.js";
-import { checkGroupName, checkQueueGroupName, checkTopicName } from "../../base/names.js";
-import { PARTY_COUNT, type TopicTraffic } from "../../base/traffic/topic-traffic.js";
-import type { GetHistoryRequest } from "../../wire/generated/messages.js";
-import { clusterLoadFrom } from "../../wire/messages/load-messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { GroupOrderCode, QueueOrderCode, TopicOrderCode } from "../../wire/messages/statistics-messages.js";
-import { topicTrafficFrom } from "../../wire/messages/traffic-messages.js";
-import { statisticsService } from "../../wire/services.js";
-import type { CallLimits } from "../connection/calls.js";
-import type { Metadata } from "../connection/metadata.js";
-import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
-import { allPages } from "../shared/all-pages.js";
-import { type ClusterStatistics, type ClusterStatisticsOptions, clusterStatistics } from "./cluster-statistics.js";
-import { type GroupStatistics, groupStatistics, type ListGroupStatisticsOptions } from "./group-statistics.js";
-import { type History, type HistorySubject, historyOf } from "./history.js";
-import { type ListQueueStatisticsOptions, type QueueStatistics, queueStatistics } from "./queue-statistics.js";
-import type { StatisticsPage } from "./statistics-page.js";
+import { QuireError } from "../../base/errors.ts";
+import type { ClusterLoad } from "../../base/load/load-source.ts";
+import { checkGroupName, checkQueueGroupName, checkTopicName } from "../../base/names.ts";
+import { PARTY_COUNT, type TopicTraffic } from "../../base/traffic/topic-traffic.ts";
+import type { GetHistoryRequest } from "../../wire/generated/messages.ts";
+import { clusterLoadFrom } from "../../wire/messages/load-messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { GroupOrderCode, QueueOrderCode, TopicOrderCode } from "../../wire/messages/statistics-messages.ts";
+import { topicTrafficFrom } from "../../wire/messages/traffic-messages.ts";
+import { statisticsService } from "../../wire/services.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.ts";
+import { allPages } from "../shared/all-pages.ts";
+import { type ClusterStatistics, type ClusterStatisticsOptions, clusterStatistics } from "./cluster-statistics.ts";
+import { type GroupStatistics, groupStatistics, type ListGroupStatisticsOptions } from "./group-statistics.ts";
+import { type History, type HistorySubject, historyOf } from "./history.ts";
+import { type ListQueueStatisticsOptions, type QueueStatistics, queueStatistics } from "./queue-statistics.ts";
+import type { StatisticsPage } from "./statistics-page.ts";
 import {
   type ListTopicStatisticsOptions,
   type PartitionStatistics,
   partitionStatistics,
   type TopicStatistics,
   topicStatistics,
-} from "./topic-statistics.js";
+} from "./topic-statistics.ts";
 
 const PAGE_SIZE = { value: 100, min: 1, max: 1_000 };
 const DURATION_MS = { value: 3_600_000, min: 60_000, max: 86_400_000 };

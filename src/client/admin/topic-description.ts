@@ -1,11 +1,11 @@
-import type { ScopedName } from "../../base/queues/served-queue.js";
-import type { DisplayName } from "../../base/topics/display-name.js";
-import type { Growth } from "../../base/topics/growth.js";
-import type { TopicMessage } from "../../wire/generated/messages.js";
-import { growthsFrom } from "../../wire/messages/admin-messages.js";
-import { settingsFrom } from "../../wire/messages/topic-settings-message.js";
-import type { CallLimits } from "../connection/calls.js";
-import { type ReplicaDescription, replicaDescription } from "./cluster-description.js";
+import type { ScopedName } from "../../base/queues/served-queue.ts";
+import type { DisplayName } from "../../base/topics/display-name.ts";
+import type { Growth } from "../../base/topics/growth.ts";
+import type { TopicMessage } from "../../wire/generated/messages.ts";
+import { growthsFrom } from "../../wire/messages/admin-messages.ts";
+import { settingsFrom } from "../../wire/messages/topic-settings-message.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import { type ReplicaDescription, replicaDescription } from "./cluster-description.ts";
 
 /**
  * The settings of a topic. Missing settings get their defaults in a new topic, and stay unchanged in an update. The

@@ -1,7 +1,7 @@
-import type { DisplayName } from "../../base/topics/display-name.js";
-import type { PartitionStatisticsMessage, TopicStatisticsMessage } from "../../wire/generated/messages.js";
-import type { PageOptions } from "./statistics-page.js";
-import type { TierStatistics } from "./tier-statistics.js";
+import type { DisplayName } from "../../base/topics/display-name.ts";
+import type { PartitionStatisticsMessage, TopicStatisticsMessage } from "../../wire/generated/messages.ts";
+import type { PageOptions } from "./statistics-page.ts";
+import type { TierStatistics } from "./tier-statistics.ts";
 
 /** The rates at which records are written and read, over the last ten seconds. */
 export interface Traffic {

@@ -1,8 +1,8 @@
-import { QuireError } from "../../base/errors.js";
-import { transactionName } from "../../base/transaction-id.js";
-import { transactionService } from "../../wire/services.js";
-import type { CallLimits } from "../connection/calls.js";
-import type { Metadata } from "../connection/metadata.js";
+import { QuireError } from "../../base/errors.ts";
+import { transactionName } from "../../base/transaction-id.ts";
+import { transactionService } from "../../wire/services.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import type { Metadata } from "../connection/metadata.ts";
 
 /** A transaction that is open in some partition, whose readers wait for it. */
 export interface OpenTransaction {

@@ -1,11 +1,11 @@
-import { authorshipIn, type WithAuthorship } from "../../base/access/authors.js";
-import { groupBy } from "../../base/algorithms/group-by.js";
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { normalFilter } from "../../base/filters/filter.js";
-import { backupLimits, kafkaGroupLimits, limits } from "../../base/limits.js";
-import type { RenameTopic } from "../../base/queues/flow-link.js";
-import type { QueueSettings } from "../../base/queues/queue-settings.js";
+import { authorshipIn, type WithAuthorship } from "../../base/access/authors.ts";
+import { groupBy } from "../../base/algorithms/group-by.ts";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { normalFilter } from "../../base/filters/filter.ts";
+import { backupLimits, kafkaGroupLimits, limits } from "../../base/limits.ts";
+import type { RenameTopic } from "../../base/queues/flow-link.ts";
+import type { QueueSettings } from "../../base/queues/queue-settings.ts";
 import type {
   BackupPartitionMessage,
   CapturedPartitionMessage,
@@ -14,16 +14,16 @@ import type {
   ExportJobDetailsRequest,
   ExportJobDetailsResponse,
   ScheduleMessage,
-} from "../../wire/generated/messages.js";
-import { adminService, backupService, clusterService, groupService, queueService } from "../../wire/services.js";
-import { fromStatus, isGrpcLimit } from "../../wire/status.js";
-import { type GroupPartitionDescription, partitionDescription } from "../admin/group-description.js";
-import { type TopicDescription, topicDescription } from "../admin/topic-description.js";
-import { configureQueue, type QueueConfiguration } from "../queue/configure-queue.js";
-import { allPages } from "../shared/all-pages.js";
-import { withoutMarks } from "../shared/without-marks.js";
-import { type StoredBatch, storedBatches } from "./chunk-codec.js";
-import { type BackupClient, LeaderCalls } from "./leader-calls.js";
+} from "../../wire/generated/messages.ts";
+import { adminService, backupService, clusterService, groupService, queueService } from "../../wire/services.ts";
+import { fromStatus, isGrpcLimit } from "../../wire/status.ts";
+import { type GroupPartitionDescription, partitionDescription } from "../admin/group-description.ts";
+import { type TopicDescription, topicDescription } from "../admin/topic-description.ts";
+import { configureQueue, type QueueConfiguration } from "../queue/configure-queue.ts";
+import { allPages } from "../shared/all-pages.ts";
+import { withoutMarks } from "../shared/without-marks.ts";
+import { type StoredBatch, storedBatches } from "./chunk-codec.ts";
+import { type BackupClient, LeaderCalls } from "./leader-calls.ts";
 
 /** @internal */
 export type { BackupPartitionMessage as BackupPartition, CapturedPartitionMessage as CapturedPartition };

@@ -1,6 +1,6 @@
 /** The content of a chunk: a serialized `ExportBatchesResponse` (backup.proto) with batches alone. */
-import type { ExportedBatchMessage } from "../../wire/generated/messages.js";
-import { backupService } from "../../wire/services.js";
+import type { ExportedBatchMessage } from "../../wire/generated/messages.ts";
+import { backupService } from "../../wire/services.ts";
 
 /** @internal */
 export type StoredBatch = Omit<ExportedBatchMessage, "batch"> & {

@@ -1,14 +1,14 @@
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
-import { abortable, pause } from "../../base/waiting.js";
-import { callUnary } from "../../wire/call.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { UnaryMethod } from "../../wire/method.js";
-import type { Connections } from "../connection/connections.js";
-import type { Metadata } from "../connection/metadata.js";
-import { Transfers } from "../connection/transfers.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { mayRetryRead, retryDelayMs } from "../../base/retry.ts";
+import { abortable, pause } from "../../base/waiting.ts";
+import { callUnary } from "../../wire/call.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { UnaryMethod } from "../../wire/method.ts";
+import type { Connections } from "../connection/connections.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import { Transfers } from "../connection/transfers.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
 
 interface Place {
   readonly topic: string;

@@ -1,9 +1,9 @@
-import { pause } from "../../base/waiting.js";
-import type { AttachTopicRequest, AttachTopicResponse, DescribeStoreResponse } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { UnaryMethod } from "../../wire/method.js";
-import { operationsService } from "../../wire/services.js";
-import { type BackupClient, LeaderCalls } from "./leader-calls.js";
+import { pause } from "../../base/waiting.ts";
+import type { AttachTopicRequest, AttachTopicResponse, DescribeStoreResponse } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { UnaryMethod } from "../../wire/method.ts";
+import { operationsService } from "../../wire/services.ts";
+import { type BackupClient, LeaderCalls } from "./leader-calls.ts";
 
 const GLANCE_MS = 10_000;
 

@@ -1,6 +1,6 @@
-import { Fifo } from "../../base/algorithms/fifo.js";
-import { Compression, type CompressionCode, type CompressionName } from "../../base/records/record-batch.js";
-import { type Codec, loadCodec } from "../../wire/compression/codecs.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import { Compression, type CompressionCode, type CompressionName } from "../../base/records/record-batch.ts";
+import { type Codec, loadCodec } from "../../wire/compression/codecs.ts";
 
 /**
  * Batches with fewer bytes are sent uncompressed, because compression would save less than the transfer to another

@@ -1,11 +1,11 @@
-import { crc32 } from "../../base/algorithms/crc32.js";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { KafkaCompression, kafkaCompressionOf, kafkaCompressionSet } from "../../base/records/kafka-batch.js";
-import { Compression } from "../../base/records/record-batch.js";
-import { hasNativeZstd } from "../../wire/compression/codecs.js";
-import { uncompressBatch } from "../../wire/compression/uncompress-batch.js";
-import { kafkaToRecords, plainKafkaToRecords } from "../../wire/kafka-batches/kafka-to-records.js";
-import type { RecordBatch } from "../../wire/messages/messages.js";
+import { crc32 } from "../../base/algorithms/crc32.ts";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { KafkaCompression, kafkaCompressionOf, kafkaCompressionSet } from "../../base/records/kafka-batch.ts";
+import { Compression } from "../../base/records/record-batch.ts";
+import { hasNativeZstd } from "../../wire/compression/codecs.ts";
+import { uncompressBatch } from "../../wire/compression/uncompress-batch.ts";
+import { kafkaToRecords, plainKafkaToRecords } from "../../wire/kafka-batches/kafka-to-records.ts";
+import type { RecordBatch } from "../../wire/messages/messages.ts";
 
 /**
  * The uncompressed body of a batch, or the error if the body cannot be read. The error is thrown when the batch is

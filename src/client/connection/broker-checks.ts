@@ -1,9 +1,9 @@
-import { QuireError, toQuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { callUnary } from "../../wire/call.js";
-import { healthService, ServingStatus } from "../../wire/standard-services.js";
-import type { Channel } from "../../wire/transport.js";
-import { isUnreachable } from "../access/refusal.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { callUnary } from "../../wire/call.ts";
+import { healthService, ServingStatus } from "../../wire/standard-services.ts";
+import type { Channel } from "../../wire/transport.ts";
+import { isUnreachable } from "../access/refusal.ts";
 
 /**
  * The result of a health check. An `unready` broker answers, but it is cut off, starts, stops or has a sick disk. An

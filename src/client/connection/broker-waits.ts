@@ -1,8 +1,8 @@
-import { CallSignal } from "../../base/call-signal.js";
-import { QuireError } from "../../base/errors.js";
-import { onAbort } from "../../base/on-abort.js";
-import type { Clock, Timer } from "../../base/ports.js";
-import { type BrokerChecks, type Condition, RANKS, TICKS_PER_STALL } from "./broker-checks.js";
+import { CallSignal } from "../../base/call-signal.ts";
+import { QuireError } from "../../base/errors.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
+import { type BrokerChecks, type Condition, RANKS, TICKS_PER_STALL } from "./broker-checks.ts";
 
 /** The number of other brokers that are checked at once. In a larger cluster, they take turns. */
 const OTHERS_AT_ONCE = 3;

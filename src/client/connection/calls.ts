@@ -1,15 +1,15 @@
-import { GrpcStatus, QuireError, toQuireError } from "../../base/errors.js";
-import { isAtLimit, mayRetryRead, retryDelayMs } from "../../base/retry.js";
-import { abortable, pause, withAnySignal } from "../../base/waiting.js";
-import { callUnary } from "../../wire/call.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { UnaryMethod } from "../../wire/method.js";
-import { isGrpcLimit } from "../../wire/status.js";
-import { isUnreachable } from "../access/refusal.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import { BrokerLeftError, othersInTurn } from "./broker-waits.js";
-import { type Connections, closedError, type Purpose } from "./connections.js";
+import { GrpcStatus, QuireError, toQuireError } from "../../base/errors.ts";
+import { isAtLimit, mayRetryRead, retryDelayMs } from "../../base/retry.ts";
+import { abortable, pause, withAnySignal } from "../../base/waiting.ts";
+import { callUnary } from "../../wire/call.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { UnaryMethod } from "../../wire/method.ts";
+import { isGrpcLimit } from "../../wire/status.ts";
+import { isUnreachable } from "../access/refusal.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import { BrokerLeftError, othersInTurn } from "./broker-waits.ts";
+import { type Connections, closedError, type Purpose } from "./connections.ts";
 
 export interface CallLimits {
   /**

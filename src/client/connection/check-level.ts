@@ -1,8 +1,8 @@
-import { type Feature, features, supports } from "../../base/feature-level.js";
-import { requireFeature } from "../../base/refusals.js";
-import { clusterService } from "../../wire/services.js";
-import type { CallLimits } from "./calls.js";
-import type { Metadata } from "./metadata.js";
+import { type Feature, features, supports } from "../../base/feature-level.ts";
+import { requireFeature } from "../../base/refusals.ts";
+import { clusterService } from "../../wire/services.ts";
+import type { CallLimits } from "./calls.ts";
+import type { Metadata } from "./metadata.ts";
 
 /**
  * Returns the feature level. Asks the cluster if the known one lacks the feature, because it may just have been raised.

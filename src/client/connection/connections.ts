@@ -1,20 +1,20 @@
 import type { ChannelOptions } from "@grpc/grpc-js";
-import { assert } from "../../base/assert.js";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { silentLogger } from "../../base/ports.js";
-import { callUnary } from "../../wire/call.js";
-import { clientChannelOptions, DESTROY_SOCKETS_MS } from "../../wire/channel-options.js";
-import { securityService } from "../../wire/services.js";
-import type { Channel, RpcClient } from "../../wire/transport.js";
-import { Credentials } from "../access/credentials.js";
-import { identifiedChannel } from "../access/identified-channel.js";
-import { isTlsFailure, PassingError } from "../access/refusal.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import { BrokerChecks } from "./broker-checks.js";
-import { BrokerWaits } from "./broker-waits.js";
-import { IndirectChannel } from "./indirect-channel.js";
-import { RediallingChannel } from "./redialling-channel.js";
+import { assert } from "../../base/assert.ts";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { silentLogger } from "../../base/ports.ts";
+import { callUnary } from "../../wire/call.ts";
+import { clientChannelOptions, DESTROY_SOCKETS_MS } from "../../wire/channel-options.ts";
+import { securityService } from "../../wire/services.ts";
+import type { Channel, RpcClient } from "../../wire/transport.ts";
+import { Credentials } from "../access/credentials.ts";
+import { identifiedChannel } from "../access/identified-channel.ts";
+import { isTlsFailure, PassingError } from "../access/refusal.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import { BrokerChecks } from "./broker-checks.ts";
+import { BrokerWaits } from "./broker-waits.ts";
+import { IndirectChannel } from "./indirect-channel.ts";
+import { RediallingChannel } from "./redialling-channel.ts";
 
 export type Purpose = "control" | "write" | "read";
 

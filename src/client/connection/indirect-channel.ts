@@ -1,10 +1,10 @@
 import type { EventEmitter } from "node:events";
 import type { Metadata, StatusObject } from "@grpc/grpc-js";
-import { GrpcStatus } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { DESTINATION_KEY } from "../../wire/forwarding.js";
-import { clusterService } from "../../wire/services.js";
-import type { Channel, ChannelTls, RpcClient } from "../../wire/transport.js";
+import { GrpcStatus } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { DESTINATION_KEY } from "../../wire/forwarding.ts";
+import { clusterService } from "../../wire/services.ts";
+import type { Channel, ChannelTls, RpcClient } from "../../wire/transport.ts";
 
 /**
  * A connection is kept for at least this time, because the failures of an election would otherwise cause a handshake

@@ -1,5 +1,5 @@
-import type { Clock } from "../../base/ports.js";
-import { type BrokerChecks, RANKS } from "./broker-checks.js";
+import type { Clock } from "../../base/ports.ts";
+import { type BrokerChecks, RANKS } from "./broker-checks.ts";
 
 /**
  * Each switch costs a snapshot. A client with more partitions than this switches less often, in proportion, unless the

@@ -1,6 +1,6 @@
-import { features, supports } from "../../base/feature-level.js";
-import type { Clock } from "../../base/ports.js";
-import { type Growth, mergeGrowths } from "../../base/topics/growth.js";
+import { features, supports } from "../../base/feature-level.ts";
+import type { Clock } from "../../base/ports.ts";
+import { type Growth, mergeGrowths } from "../../base/topics/growth.ts";
 import type {
   BrokerMetadataMessage,
   ClientLimitsMessage,
@@ -8,9 +8,9 @@ import type {
   PartitionMetadataMessage,
   TopicMetadataMessage,
   WatchMetadataResponseDelta,
-} from "../../wire/generated/messages.js";
-import { growthsFrom } from "../../wire/messages/admin-messages.js";
-import type { PartitionLeaderMessage } from "../../wire/messages/messages.js";
+} from "../../wire/generated/messages.ts";
+import { growthsFrom } from "../../wire/messages/admin-messages.ts";
+import type { PartitionLeaderMessage } from "../../wire/messages/messages.ts";
 
 /** The leader and the term of a partition. `nodeId` is 0 if the partition has no leader or its leader is unknown. */
 export interface PartitionRoute {

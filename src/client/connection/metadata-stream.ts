@@ -1,11 +1,11 @@
 import type * as grpc from "@grpc/grpc-js";
-import { QuireError } from "../../base/errors.js";
-import type { Clock, Timer } from "../../base/ports.js";
-import { openServerStream } from "../../wire/call.js";
-import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/generated/messages.js";
-import { clusterService } from "../../wire/services.js";
-import { fromGrpcError } from "../../wire/status.js";
-import type { RpcClient } from "../../wire/transport.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
+import { openServerStream } from "../../wire/call.ts";
+import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/generated/messages.ts";
+import { clusterService } from "../../wire/services.ts";
+import { fromGrpcError } from "../../wire/status.ts";
+import type { RpcClient } from "../../wire/transport.ts";
 
 export interface MetadataStreamParts {
   readonly address: string;

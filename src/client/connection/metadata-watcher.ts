@@ -1,17 +1,17 @@
-import { QuireError, toQuireError } from "../../base/errors.js";
-import type { Timer } from "../../base/ports.js";
-import { retryDelayMs } from "../../base/retry.js";
-import { abortable, pause } from "../../base/waiting.js";
-import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/generated/messages.js";
-import type { RpcClient } from "../../wire/transport.js";
-import { isRefusal } from "../access/refusal.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import { type BrokerLeftError, othersInTurn } from "./broker-waits.js";
-import { type Connections, closedError } from "./connections.js";
-import { LeaderSearch } from "./leader-search.js";
-import type { MetadataCache } from "./metadata-cache.js";
-import { MetadataStream } from "./metadata-stream.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import type { Timer } from "../../base/ports.ts";
+import { retryDelayMs } from "../../base/retry.ts";
+import { abortable, pause } from "../../base/waiting.ts";
+import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/generated/messages.ts";
+import type { RpcClient } from "../../wire/transport.ts";
+import { isRefusal } from "../access/refusal.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import { type BrokerLeftError, othersInTurn } from "./broker-waits.ts";
+import { type Connections, closedError } from "./connections.ts";
+import { LeaderSearch } from "./leader-search.ts";
+import type { MetadataCache } from "./metadata-cache.ts";
+import { MetadataStream } from "./metadata-stream.ts";
 
 /**
  * The maximum number of topic names in one request. A client that uses more topics watches all topics of the cluster.

@@ -1,19 +1,19 @@
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { features } from "../../base/feature-level.js";
-import { WRONG_PORT } from "../../base/port-directory.js";
-import { requireFeature, topicNotFound } from "../../base/refusals.js";
-import { abortable, pause } from "../../base/waiting.js";
-import type { TopicMetadataMessage } from "../../wire/generated/messages.js";
-import type { Init, PartitionLeaderMessage } from "../../wire/messages/messages.js";
-import type { UnaryMethod } from "../../wire/method.js";
-import { clusterService } from "../../wire/services.js";
-import { isRefusal } from "../access/refusal.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import { type CallLimits, Calls } from "./calls.js";
-import type { Connections, Purpose } from "./connections.js";
-import { MetadataCache, type TopicRoute } from "./metadata-cache.js";
-import { MetadataWatcher } from "./metadata-watcher.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { features } from "../../base/feature-level.ts";
+import { WRONG_PORT } from "../../base/port-directory.ts";
+import { requireFeature, topicNotFound } from "../../base/refusals.ts";
+import { abortable, pause } from "../../base/waiting.ts";
+import type { TopicMetadataMessage } from "../../wire/generated/messages.ts";
+import type { Init, PartitionLeaderMessage } from "../../wire/messages/messages.ts";
+import type { UnaryMethod } from "../../wire/method.ts";
+import { clusterService } from "../../wire/services.ts";
+import { isRefusal } from "../access/refusal.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import { type CallLimits, Calls } from "./calls.ts";
+import type { Connections, Purpose } from "./connections.ts";
+import { MetadataCache, type TopicRoute } from "./metadata-cache.ts";
+import { MetadataWatcher } from "./metadata-watcher.ts";
 
 /**
  * A topic or partition counts as missing only if it is still unknown after this time, because some brokers apply new

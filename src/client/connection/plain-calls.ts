@@ -1,16 +1,16 @@
 import type { ClientReadableStream } from "@grpc/grpc-js";
-import { QuireError } from "../../base/errors.js";
-import { features } from "../../base/feature-level.js";
-import { requireFeature } from "../../base/refusals.js";
-import { openServerStream } from "../../wire/call.js";
-import type { AppendRequest, AppendResponse, FollowRequest } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { ServerStreamMethod } from "../../wire/method.js";
-import { fetchService, produceService } from "../../wire/services.js";
-import type { Calls } from "./calls.js";
-import { levelFor } from "./check-level.js";
-import type { Connections } from "./connections.js";
-import type { Metadata } from "./metadata.js";
+import { QuireError } from "../../base/errors.ts";
+import { features } from "../../base/feature-level.ts";
+import { requireFeature } from "../../base/refusals.ts";
+import { openServerStream } from "../../wire/call.ts";
+import type { AppendRequest, AppendResponse, FollowRequest } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { ServerStreamMethod } from "../../wire/method.ts";
+import { fetchService, produceService } from "../../wire/services.ts";
+import type { Calls } from "./calls.ts";
+import { levelFor } from "./check-level.ts";
+import type { Connections } from "./connections.ts";
+import type { Metadata } from "./metadata.ts";
 
 const APPEND_MS = 30_000;
 /** Messages stay encoded while they wait for a slow reader, because their objects would be many times as large. */

@@ -1,6 +1,6 @@
-import type { Clock } from "../../base/ports.js";
-import type { Channel, ChannelTls, RpcClient } from "../../wire/transport.js";
-import { isTlsFailure } from "../access/refusal.js";
+import type { Clock } from "../../base/ports.ts";
+import type { Channel, ChannelTls, RpcClient } from "../../wire/transport.ts";
+import { isTlsFailure } from "../access/refusal.ts";
 
 /** The time without a connection after which a further attempt begins. TCP repeats its first packet after a second. */
 const REDIAL_MS = 1_250;

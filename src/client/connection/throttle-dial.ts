@@ -1,8 +1,8 @@
 import type { Metadata } from "@grpc/grpc-js";
-import type { Throttle } from "../../base/access/access.js";
-import type { Logger } from "../../base/ports.js";
-import { throttleInHeaders } from "../../wire/codecs/throttle.js";
-import type { Dial } from "../../wire/transport.js";
+import type { Throttle } from "../../base/access/access.ts";
+import type { Logger } from "../../base/ports.ts";
+import { throttleInHeaders } from "../../wire/codecs/throttle.ts";
+import type { Dial } from "../../wire/transport.ts";
 
 /** A notice that a quota has delayed or refused a request of this client, or holds back records for it. */
 export interface ThrottleEvent extends Throttle {

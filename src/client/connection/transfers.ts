@@ -1,9 +1,9 @@
-import { QuireError, type Reason } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { pause } from "../../base/waiting.js";
-import { copyService } from "../../wire/services.js";
-import type { CallLimits } from "./calls.js";
-import type { Metadata } from "./metadata.js";
+import { QuireError, type Reason } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { pause } from "../../base/waiting.ts";
+import { copyService } from "../../wire/services.ts";
+import type { CallLimits } from "./calls.ts";
+import type { Metadata } from "./metadata.ts";
 
 interface Transfer {
   readonly topic: string;

@@ -1,11 +1,11 @@
-import type { QuireError } from "../../base/errors.js";
-import { pause } from "../../base/waiting.js";
-import { isRefusal } from "../access/refusal.js";
-import { closedError } from "../connection/connections.js";
-import { type ClaimParts, claimPartitions, type StartOffset } from "./claim-partitions.js";
-import type { OffsetCommitter } from "./offset-committer.js";
-import type { OwnedPartition, PartitionCommits } from "./partition-commits.js";
-import type { PartitionProcessor } from "./partition-processor.js";
+import type { QuireError } from "../../base/errors.ts";
+import { pause } from "../../base/waiting.ts";
+import { isRefusal } from "../access/refusal.ts";
+import { closedError } from "../connection/connections.ts";
+import { type ClaimParts, claimPartitions, type StartOffset } from "./claim-partitions.ts";
+import type { OffsetCommitter } from "./offset-committer.ts";
+import type { OwnedPartition, PartitionCommits } from "./partition-commits.ts";
+import type { PartitionProcessor } from "./partition-processor.ts";
 
 export interface AssignedPartitionsParts extends ClaimParts {
   readonly committer: OffsetCommitter;

@@ -1,17 +1,17 @@
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { retryDelayMs } from "../../base/retry.js";
-import { pause } from "../../base/waiting.js";
-import type { OffsetFetchAnswerMessage } from "../../wire/generated/messages.js";
-import type { PositionMessage } from "../../wire/messages/messages.js";
-import { groupService } from "../../wire/services.js";
-import { fromStatus } from "../../wire/status.js";
-import { isRefusal } from "../access/refusal.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import { atOffset, earliest } from "../read/topic-position.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import type { OwnedPartition } from "./partition-commits.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { retryDelayMs } from "../../base/retry.ts";
+import { pause } from "../../base/waiting.ts";
+import type { OffsetFetchAnswerMessage } from "../../wire/generated/messages.ts";
+import type { PositionMessage } from "../../wire/messages/messages.ts";
+import { groupService } from "../../wire/services.ts";
+import { fromStatus } from "../../wire/status.ts";
+import { isRefusal } from "../access/refusal.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import { atOffset, earliest } from "../read/topic-position.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import type { OwnedPartition } from "./partition-commits.ts";
 
 /** The number of consecutive failures per logged warning. The other failures are logged at debug level. */
 const FAILURES_PER_WARNING = 20;

@@ -1,13 +1,13 @@
-import { QuireError } from "../../base/errors.js";
-import type { Filter } from "../../base/filters/filter.js";
-import { KIB, limits, MIB } from "../../base/limits.js";
-import { checkGroupName, checkTopicName } from "../../base/names.js";
-import { checkNotCompanion } from "../../base/topics/companion-topic.js";
-import { AssignmentStrategyCode } from "../../wire/messages/group-messages.js";
-import { checkFilter } from "../options/filter-option.js";
-import { checkNames, checkNumber, type NumberOption, refuse } from "../options/option-checks.js";
-import { type Isolation, isUncommitted } from "../read/read-options.js";
-import type { Serializer } from "../shared/serializers.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Filter } from "../../base/filters/filter.ts";
+import { KIB, limits, MIB } from "../../base/limits.ts";
+import { checkGroupName, checkTopicName } from "../../base/names.ts";
+import { checkNotCompanion } from "../../base/topics/companion-topic.ts";
+import { AssignmentStrategyCode } from "../../wire/messages/group-messages.ts";
+import { checkFilter } from "../options/filter-option.ts";
+import { checkNames, checkNumber, type NumberOption, refuse } from "../options/option-checks.ts";
+import { type Isolation, isUncommitted } from "../read/read-options.ts";
+import type { Serializer } from "../shared/serializers.ts";
 
 /**
  * The strategy by which a consumer group assigns partitions to its members.

@@ -1,16 +1,16 @@
-import { QuireError } from "../../base/errors.js";
-import { features } from "../../base/feature-level.js";
-import { requireFeature } from "../../base/refusals.js";
-import { closedError } from "../connection/connections.js";
-import { sendDeadLetter } from "../handlers/dead-letters.js";
-import type { Handler, TransactionalContext } from "../handlers/handler.js";
-import { checkedHandler } from "../schema/checked-reading.js";
-import { schemaOf } from "../schema/topic-schema.js";
-import type { Serializer } from "../shared/serializers.js";
-import type { Topic } from "../topic.js";
-import type { TransactionRunner } from "../transaction/transaction-runner.js";
-import type { ResolvedConsumeOptions } from "./consume-options.js";
-import { Consumer, type ConsumerParts } from "./consumer.js";
+import { QuireError } from "../../base/errors.ts";
+import { features } from "../../base/feature-level.ts";
+import { requireFeature } from "../../base/refusals.ts";
+import { closedError } from "../connection/connections.ts";
+import { sendDeadLetter } from "../handlers/dead-letters.ts";
+import type { Handler, TransactionalContext } from "../handlers/handler.ts";
+import { checkedHandler } from "../schema/checked-reading.ts";
+import { schemaOf } from "../schema/topic-schema.ts";
+import type { Serializer } from "../shared/serializers.ts";
+import type { Topic } from "../topic.ts";
+import type { TransactionRunner } from "../transaction/transaction-runner.ts";
+import type { ResolvedConsumeOptions } from "./consume-options.ts";
+import { Consumer, type ConsumerParts } from "./consumer.ts";
 
 export interface ConsumersParts extends Omit<ConsumerParts, "sendDeadLetter" | "onEnd"> {
   readonly closing: AbortSignal;

@@ -1,20 +1,20 @@
 import type * as grpc from "@grpc/grpc-js";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { onAbort } from "../../base/on-abort.js";
-import type { Clock, Random, Timer } from "../../base/ports.js";
-import { filterIgnored } from "../../base/refusals.js";
-import { isAtLimit, retryDelayMs } from "../../base/retry.js";
-import { abortable, pause } from "../../base/waiting.js";
-import { openBidi } from "../../wire/call.js";
-import type { JoinRequest, JoinResponse, OwnedPartitionMessage } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { groupService } from "../../wire/services.js";
-import { fromGrpcError } from "../../wire/status.js";
-import { isUnreachable } from "../access/refusal.js";
-import { othersInTurn } from "../connection/broker-waits.js";
-import type { Connections } from "../connection/connections.js";
-import { HangDetector } from "./handler-activity.js";
-import { type MemberEvent, type MemberOptions, type MemberPlan, toErrorMessage } from "./member-messages.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import type { Clock, Random, Timer } from "../../base/ports.ts";
+import { filterIgnored } from "../../base/refusals.ts";
+import { isAtLimit, retryDelayMs } from "../../base/retry.ts";
+import { abortable, pause } from "../../base/waiting.ts";
+import { openBidi } from "../../wire/call.ts";
+import type { JoinRequest, JoinResponse, OwnedPartitionMessage } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { groupService } from "../../wire/services.ts";
+import { fromGrpcError } from "../../wire/status.ts";
+import { isUnreachable } from "../access/refusal.ts";
+import { othersInTurn } from "../connection/broker-waits.ts";
+import type { Connections } from "../connection/connections.ts";
+import { HangDetector } from "./handler-activity.ts";
+import { type MemberEvent, type MemberOptions, type MemberPlan, toErrorMessage } from "./member-messages.ts";
 
 export interface GroupMemberParts {
   readonly clock: Clock;

@@ -1,14 +1,14 @@
-import type { Logger } from "../../base/ports.js";
-import { retryDelayMs } from "../../base/retry.js";
-import { pause } from "../../base/waiting.js";
-import { type Handler, type HandlerContext, HandlerFailure, isThenable, messageOf } from "../handlers/handler.js";
-import type { ReceivedRecord } from "../read/received-record.js";
-import type { TopicSchema } from "../schema/topic-schema.js";
-import { calendarOf } from "../shared/calendar-of.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import type { Transaction } from "../transaction/transaction.js";
-import type { ResolvedConsumeOptions } from "./consume-options.js";
-import type { HandlerActivity } from "./handler-activity.js";
+import type { Logger } from "../../base/ports.ts";
+import { retryDelayMs } from "../../base/retry.ts";
+import { pause } from "../../base/waiting.ts";
+import { type Handler, type HandlerContext, HandlerFailure, isThenable, messageOf } from "../handlers/handler.ts";
+import type { ReceivedRecord } from "../read/received-record.ts";
+import type { TopicSchema } from "../schema/topic-schema.ts";
+import { calendarOf } from "../shared/calendar-of.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import type { Transaction } from "../transaction/transaction.ts";
+import type { ResolvedConsumeOptions } from "./consume-options.ts";
+import type { HandlerActivity } from "./handler-activity.ts";
 
 /** The state of a partition while the handler processes one of its records. */
 export interface HandledPartition {

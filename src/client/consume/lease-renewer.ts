@@ -1,8 +1,8 @@
-import type { Clock, Timer } from "../../base/ports.js";
-import { callUnary } from "../../wire/call.js";
-import { queueService } from "../../wire/services.js";
-import type { Connections } from "../connection/connections.js";
-import type { RenewalPlan } from "./member-messages.js";
+import type { Clock, Timer } from "../../base/ports.ts";
+import { callUnary } from "../../wire/call.ts";
+import { queueService } from "../../wire/services.ts";
+import type { Connections } from "../connection/connections.ts";
+import type { RenewalPlan } from "./member-messages.ts";
 
 export interface LeaseRenewerParts {
   readonly clock: Clock;

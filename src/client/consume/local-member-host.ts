@@ -1,8 +1,8 @@
-import { assert, unreachable } from "../../base/assert.js";
-import { Connections } from "../connection/connections.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import { GroupMember } from "./group-member.js";
-import { LeaseRenewer } from "./lease-renewer.js";
+import { assert, unreachable } from "../../base/assert.ts";
+import { Connections } from "../connection/connections.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import { GroupMember } from "./group-member.ts";
+import { LeaseRenewer } from "./lease-renewer.ts";
 import type {
   HostEvent,
   MemberHost,
@@ -10,7 +10,7 @@ import type {
   MemberOptions,
   MemberSecurity,
   StartMemberHost,
-} from "./member-messages.js";
+} from "./member-messages.ts";
 
 export type MemberHostPorts = Pick<ClientPorts, "clock" | "random" | "dial">;
 

@@ -1,10 +1,10 @@
-import type { OwnedPartitionMessage } from "../../wire/generated/messages.js";
-import type { Connections } from "../connection/connections.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import type { HandlerActivity } from "./handler-activity.js";
-import { startLocalMemberHost } from "./local-member-host.js";
+import type { OwnedPartitionMessage } from "../../wire/generated/messages.ts";
+import type { Connections } from "../connection/connections.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import type { HandlerActivity } from "./handler-activity.ts";
+import { startLocalMemberHost } from "./local-member-host.ts";
 import type {
   HostEvent,
   MemberEvent,
@@ -12,7 +12,7 @@ import type {
   MemberPlan,
   RenewalPlan,
   StartMemberHost,
-} from "./member-messages.js";
+} from "./member-messages.ts";
 
 interface Member {
   readonly plan: MemberPlan;

@@ -3,11 +3,11 @@
  * messages are plain data that structured cloning can copy.
  */
 
-import { isReason, QuireError } from "../../base/errors.js";
-import type { Filter } from "../../base/filters/filter.js";
-import type { ClientTls } from "../../wire/channel/client-tls.js";
-import type { JoinRequestEnter, OwnedPartitionMessage } from "../../wire/generated/messages.js";
-import type { ClientOptions } from "../options/connect-options.js";
+import { isReason, QuireError } from "../../base/errors.ts";
+import type { Filter } from "../../base/filters/filter.ts";
+import type { ClientTls } from "../../wire/channel/client-tls.ts";
+import type { JoinRequestEnter, OwnedPartitionMessage } from "../../wire/generated/messages.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
 
 export type MemberOptions = Pick<
   ClientOptions,

@@ -3,11 +3,11 @@
  * blocks the main thread.
  */
 import { parentPort } from "node:worker_threads";
-import { assert } from "../../base/assert.js";
-import { systemClock, systemRandom } from "../../base/system-ports.js";
-import { dialHttp2 } from "../../wire/http2/http2-channel.js";
-import { LocalMemberHost } from "./local-member-host.js";
-import type { MemberHostMessage } from "./member-messages.js";
+import { assert } from "../../base/assert.ts";
+import { systemClock, systemRandom } from "../../base/system-ports.ts";
+import { dialHttp2 } from "../../wire/http2/http2-channel.ts";
+import { LocalMemberHost } from "./local-member-host.ts";
+import type { MemberHostMessage } from "./member-messages.ts";
 
 const port = parentPort;
 assert(port !== null, "this program runs in a worker thread");

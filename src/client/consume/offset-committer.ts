@@ -1,18 +1,18 @@
-import { assert } from "../../base/assert.js";
-import { type QuireError, toQuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { retryDelayMs } from "../../base/retry.js";
-import { abortable } from "../../base/waiting.js";
-import { callUnary } from "../../wire/call.js";
-import type { CommitAnswerMessage, CommitOffsetsResponse } from "../../wire/generated/messages.js";
-import { groupService } from "../../wire/services.js";
-import { fromStatus } from "../../wire/status.js";
-import { isRefusal } from "../access/refusal.js";
-import { type Connections, closedError } from "../connection/connections.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import { type OwnedPartition, PartitionCommits } from "./partition-commits.js";
+import { assert } from "../../base/assert.ts";
+import { type QuireError, toQuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { retryDelayMs } from "../../base/retry.ts";
+import { abortable } from "../../base/waiting.ts";
+import { callUnary } from "../../wire/call.ts";
+import type { CommitAnswerMessage, CommitOffsetsResponse } from "../../wire/generated/messages.ts";
+import { groupService } from "../../wire/services.ts";
+import { fromStatus } from "../../wire/status.ts";
+import { isRefusal } from "../access/refusal.ts";
+import { type Connections, closedError } from "../connection/connections.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import { type OwnedPartition, PartitionCommits } from "./partition-commits.ts";
 
 export interface OffsetCommitterParts {
   readonly group: string;

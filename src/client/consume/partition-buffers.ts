@@ -1,6 +1,6 @@
-import { Fifo } from "../../base/algorithms/fifo.js";
-import type { FetchedBatch } from "../read/partition-subscription.js";
-import type { ReadSession } from "../read/read-session.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import type { FetchedBatch } from "../read/partition-subscription.ts";
+import type { ReadSession } from "../read/read-session.ts";
 
 /**
  * The share of each partition, as a fraction of `readAheadBytes`. A partition may have more while no other one needs

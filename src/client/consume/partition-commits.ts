@@ -1,4 +1,4 @@
-import type { QuireError } from "../../base/errors.js";
+import type { QuireError } from "../../base/errors.ts";
 
 export interface OwnedPartition {
   readonly topic: string;

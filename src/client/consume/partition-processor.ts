@@ -1,23 +1,23 @@
-import type { Slots } from "../../base/algorithms/slots.js";
-import { QuireError } from "../../base/errors.js";
-import type { Logger, Timer } from "../../base/ports.js";
-import { BodyDecompressor } from "../compression/body-decompressor.js";
-import type { HandlerContext } from "../handlers/handler.js";
-import type { FetchedBatch } from "../read/partition-subscription.js";
-import { ReceivedBatch, type ReceivedRecord } from "../read/received-record.js";
-import { endOfKnownVersions } from "../schema/checked-reading.js";
-import { schemaOf } from "../schema/topic-schema.js";
-import { calendarOf } from "../shared/calendar-of.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import type { Serializer } from "../shared/serializers.js";
-import { warnVisibly } from "../shared/warn-visibly.js";
-import { Transaction } from "../transaction/transaction.js";
-import type { ResolvedConsumeOptions } from "./consume-options.js";
-import type { HandledPartition, HandlerRunner } from "./handler-runner.js";
-import type { PartitionCommits } from "./partition-commits.js";
-import type { PartitionedReader } from "./partitioned-reader.js";
-import { RecordContext } from "./record-context.js";
-import { PartitionTransactions, type TransactionalCommits } from "./transactional-commits.js";
+import type { Slots } from "../../base/algorithms/slots.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { Logger, Timer } from "../../base/ports.ts";
+import { BodyDecompressor } from "../compression/body-decompressor.ts";
+import type { HandlerContext } from "../handlers/handler.ts";
+import type { FetchedBatch } from "../read/partition-subscription.ts";
+import { ReceivedBatch, type ReceivedRecord } from "../read/received-record.ts";
+import { endOfKnownVersions } from "../schema/checked-reading.ts";
+import { schemaOf } from "../schema/topic-schema.ts";
+import { calendarOf } from "../shared/calendar-of.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import type { Serializer } from "../shared/serializers.ts";
+import { warnVisibly } from "../shared/warn-visibly.ts";
+import { Transaction } from "../transaction/transaction.ts";
+import type { ResolvedConsumeOptions } from "./consume-options.ts";
+import type { HandledPartition, HandlerRunner } from "./handler-runner.ts";
+import type { PartitionCommits } from "./partition-commits.ts";
+import type { PartitionedReader } from "./partitioned-reader.ts";
+import { RecordContext } from "./record-context.ts";
+import { PartitionTransactions, type TransactionalCommits } from "./transactional-commits.ts";
 
 /**
  * The time after which a processor with synchronous handlers yields to the event loop. It is checked after every

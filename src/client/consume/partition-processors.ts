@@ -1,14 +1,14 @@
-import { Slots } from "../../base/algorithms/slots.js";
-import type { QuireError } from "../../base/errors.js";
-import type { ReadSessionParts } from "../read/read-session.js";
-import type { Serializer } from "../shared/serializers.js";
-import type { StartOffset } from "./claim-partitions.js";
-import type { ResolvedConsumeOptions } from "./consume-options.js";
-import type { HandlerRunner } from "./handler-runner.js";
-import type { PartitionCommits } from "./partition-commits.js";
-import { PartitionProcessor } from "./partition-processor.js";
-import { PartitionedReader } from "./partitioned-reader.js";
-import type { TransactionalCommits } from "./transactional-commits.js";
+import { Slots } from "../../base/algorithms/slots.ts";
+import type { QuireError } from "../../base/errors.ts";
+import type { ReadSessionParts } from "../read/read-session.ts";
+import type { Serializer } from "../shared/serializers.ts";
+import type { StartOffset } from "./claim-partitions.ts";
+import type { ResolvedConsumeOptions } from "./consume-options.ts";
+import type { HandlerRunner } from "./handler-runner.ts";
+import type { PartitionCommits } from "./partition-commits.ts";
+import { PartitionProcessor } from "./partition-processor.ts";
+import { PartitionedReader } from "./partitioned-reader.ts";
+import type { TransactionalCommits } from "./transactional-commits.ts";
 
 export interface PartitionProcessorsParts extends ReadSessionParts {
   /** Undefined unless the consumer is transactional. */

@@ -1,10 +1,10 @@
-import type { QuireError, Reason } from "../../base/errors.js";
-import type { Filter } from "../../base/filters/filter.js";
-import type { Growth } from "../../base/topics/growth.js";
-import type { PositionMessage } from "../../wire/messages/messages.js";
-import type { FetchedBatch } from "../read/partition-subscription.js";
-import { ReadSession, type ReadSessionParts } from "../read/read-session.js";
-import { PartitionBuffer, PartitionBuffers } from "./partition-buffers.js";
+import type { QuireError, Reason } from "../../base/errors.ts";
+import type { Filter } from "../../base/filters/filter.ts";
+import type { Growth } from "../../base/topics/growth.ts";
+import type { PositionMessage } from "../../wire/messages/messages.ts";
+import type { FetchedBatch } from "../read/partition-subscription.ts";
+import { ReadSession, type ReadSessionParts } from "../read/read-session.ts";
+import { PartitionBuffer, PartitionBuffers } from "./partition-buffers.ts";
 
 interface ReadPartition {
   readonly buffer: PartitionBuffer;

@@ -1,8 +1,8 @@
-import { QuireError } from "../../base/errors.js";
-import type { TransactionalContext } from "../handlers/handler.js";
-import type { ReceivedRecord } from "../read/received-record.js";
-import { notTransactional, Transaction } from "../transaction/transaction.js";
-import type { PartitionCommits } from "./partition-commits.js";
+import { QuireError } from "../../base/errors.ts";
+import type { TransactionalContext } from "../handlers/handler.ts";
+import type { ReceivedRecord } from "../read/received-record.ts";
+import { notTransactional, Transaction } from "../transaction/transaction.ts";
+import type { PartitionCommits } from "./partition-commits.ts";
 
 /** The second argument of one handler call. */
 export class RecordContext implements TransactionalContext {

@@ -1,7 +1,7 @@
-import { QuireError } from "../../base/errors.js";
-import type { Handler } from "../handlers/handler.js";
-import type { ReceivedRecord } from "../read/received-record.js";
-import type { Consumer } from "./consumer.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Handler } from "../handlers/handler.ts";
+import type { ReceivedRecord } from "../read/received-record.ts";
+import type { Consumer } from "./consumer.ts";
 
 /** A record that waits for the loop or is being processed by the loop. */
 interface OfferedRecord<Value> {

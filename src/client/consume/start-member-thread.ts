@@ -1,5 +1,5 @@
 import { Worker } from "node:worker_threads";
-import type { StartMemberHost } from "./member-messages.js";
+import type { StartMemberHost } from "./member-messages.ts";
 
 /** The thread handles a few small messages per second, so it needs little memory. */
 const RESOURCE_LIMITS = { maxOldGenerationSizeMb: 64, maxYoungGenerationSizeMb: 2 };

@@ -1,11 +1,11 @@
-import { QuireError, type Reason } from "../../base/errors.js";
-import { MIB } from "../../base/limits.js";
-import { onAbort } from "../../base/on-abort.js";
-import type { Clock, Timer } from "../../base/ports.js";
-import type { Committer } from "../transaction/committer.js";
-import type { StagedRecord } from "../transaction/staged-record.js";
-import type { Transaction } from "../transaction/transaction.js";
-import type { OwnedPartition, PartitionCommits } from "./partition-commits.js";
+import { QuireError, type Reason } from "../../base/errors.ts";
+import { MIB } from "../../base/limits.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
+import type { Committer } from "../transaction/committer.ts";
+import type { StagedRecord } from "../transaction/staged-record.ts";
+import type { Transaction } from "../transaction/transaction.ts";
+import type { OwnedPartition, PartitionCommits } from "./partition-commits.ts";
 
 export interface TransactionalCommitsParts {
   readonly group: string;

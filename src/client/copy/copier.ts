@@ -1,16 +1,16 @@
-import { type CopiedBatch, copyLimits, type QueuePosition } from "../../base/records/copied-batch.js";
-import { copyService } from "../../wire/services.js";
-import type { CallLimits } from "../connection/calls.js";
-import type { Metadata } from "../connection/metadata.js";
-import { Transfers } from "../connection/transfers.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import { CopyWriter } from "./copy-writer.js";
+import { type CopiedBatch, copyLimits, type QueuePosition } from "../../base/records/copied-batch.ts";
+import { copyService } from "../../wire/services.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import { Transfers } from "../connection/transfers.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import { CopyWriter } from "./copy-writer.ts";
 import {
   type GroupPosition,
   type PositionOutcome,
   readGroupPositions,
   writeGroupPositions,
-} from "./group-positions.js";
+} from "./group-positions.ts";
 
 export interface CopiedPartition {
   readonly topic: string;

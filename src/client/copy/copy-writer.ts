@@ -1,15 +1,15 @@
-import { QuireError } from "../../base/errors.js";
-import { limits as sharedLimits } from "../../base/limits.js";
-import type { Clock } from "../../base/ports.js";
-import { batchEnd, type CopiedBatch, copyLimits, type QueuePosition } from "../../base/records/copied-batch.js";
-import { pause } from "../../base/waiting.js";
-import type { WriteCopyRequest, WriteCopyResponse } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { copyService } from "../../wire/services.js";
-import type { CallLimits } from "../connection/calls.js";
-import type { Metadata } from "../connection/metadata.js";
-import { Transfers } from "../connection/transfers.js";
-import type { CopiedPartition, CopiedRange } from "./copier.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits as sharedLimits } from "../../base/limits.ts";
+import type { Clock } from "../../base/ports.ts";
+import { batchEnd, type CopiedBatch, copyLimits, type QueuePosition } from "../../base/records/copied-batch.ts";
+import { pause } from "../../base/waiting.ts";
+import type { WriteCopyRequest, WriteCopyResponse } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { copyService } from "../../wire/services.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import { Transfers } from "../connection/transfers.ts";
+import type { CopiedPartition, CopiedRange } from "./copier.ts";
 
 const WRITE_MS = 30_000;
 const MISMATCH_PAUSE_MS = 50;

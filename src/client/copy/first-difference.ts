@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import type { CopiedBatch } from "../../base/records/copied-batch.js";
-import { Compression } from "../../base/records/record-batch.js";
-import { RecordsCursor } from "../../wire/codecs/records-codec.js";
-import { uncompressBatch } from "../../wire/compression/uncompress-batch.js";
+import type { CopiedBatch } from "../../base/records/copied-batch.ts";
+import { Compression } from "../../base/records/record-batch.ts";
+import { RecordsCursor } from "../../wire/codecs/records-codec.ts";
+import { uncompressBatch } from "../../wire/compression/uncompress-batch.ts";
 
 /**
  * Returns the first offset at which two batches with the same base offset have different records. Checksums cannot

@@ -1,10 +1,10 @@
 /** Reads and sets the committed offsets of a consumer group in many partitions. */
-import type { QuireError } from "../../base/errors.js";
-import { limits as sharedLimits } from "../../base/limits.js";
-import { groupService } from "../../wire/services.js";
-import { fromStatus } from "../../wire/status.js";
-import type { CallLimits } from "../connection/calls.js";
-import type { Metadata } from "../connection/metadata.js";
+import type { QuireError } from "../../base/errors.ts";
+import { limits as sharedLimits } from "../../base/limits.ts";
+import { groupService } from "../../wire/services.ts";
+import { fromStatus } from "../../wire/status.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import type { Metadata } from "../connection/metadata.ts";
 
 interface Partition {
   readonly topic: string;

@@ -1,6 +1,6 @@
-import type { Logger } from "../../base/ports.js";
-import { type ConnectOptions, connect, type Quire } from "../index.js";
-import { checkNames, refuse } from "../options/option-checks.js";
+import type { Logger } from "../../base/ports.ts";
+import { type ConnectOptions, connect, type Quire } from "../index.ts";
+import { checkNames, refuse } from "../options/option-checks.ts";
 
 /** A client that the application has connected itself, such as one of a test cluster. */
 export interface ExistingClient {

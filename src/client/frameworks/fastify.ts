@@ -1,7 +1,7 @@
 /** The entry point `quiremq/fastify`. It imports only types of Fastify. */
 import type { FastifyInstance, FastifyPluginAsync, FastifyPluginCallback, RegisterOptions } from "fastify";
-import type { Quire } from "../index.js";
-import { type ClientSource, openClient } from "./client-source.js";
+import type { Quire } from "../index.ts";
+import { type ClientSource, openClient } from "./client-source.ts";
 
 declare module "fastify" {
   interface FastifyInstance {

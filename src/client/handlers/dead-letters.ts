@@ -1,8 +1,8 @@
-import { deadLetterHeaders } from "../../base/queues/dead-letter-headers.js";
-import type { ReceivedRecord } from "../read/received-record.js";
-import type { Topic } from "../topic.js";
-import type { Transaction } from "../transaction/transaction.js";
-import { type HandlerFailure, messageOf } from "./handler.js";
+import { deadLetterHeaders } from "../../base/queues/dead-letter-headers.ts";
+import type { ReceivedRecord } from "../read/received-record.ts";
+import type { Topic } from "../topic.ts";
+import type { Transaction } from "../transaction/transaction.ts";
+import { type HandlerFailure, messageOf } from "./handler.ts";
 
 const ERROR_LENGTH_MAX = 1_000;
 

@@ -1,6 +1,6 @@
-import { shareInstances } from "../../base/share-instances.js";
-import type { ReceivedRecord } from "../read/received-record.js";
-import type { Transaction } from "../transaction/transaction.js";
+import { shareInstances } from "../../base/share-instances.ts";
+import type { ReceivedRecord } from "../read/received-record.ts";
+import type { Transaction } from "../transaction/transaction.ts";
 
 export interface HandlerContext {
   /**

@@ -1,12 +1,12 @@
-import { assert } from "../../base/assert.js";
-import { isTlsUrl, parseBrokerAddress, splitAddresses } from "../../base/broker-address.js";
-import { KIB, limits, MIB } from "../../base/limits.js";
-import { checkProducerName } from "../../base/names.js";
-import { type Logger, silentLogger } from "../../base/ports.js";
-import { Acks, type AcksName, Compression, type CompressionName } from "../../base/records/record-batch.js";
-import type { ThrottleEvent } from "../connection/throttle-dial.js";
-import { checkNames, checkNumber, type NumberOption, refuse } from "./option-checks.js";
-import { type ResolvedSecurity, resolveSecurity, SECURITY_NAMES, type SecurityOptions } from "./security-options.js";
+import { assert } from "../../base/assert.ts";
+import { isTlsUrl, parseBrokerAddress, splitAddresses } from "../../base/broker-address.ts";
+import { KIB, limits, MIB } from "../../base/limits.ts";
+import { checkProducerName } from "../../base/names.ts";
+import { type Logger, silentLogger } from "../../base/ports.ts";
+import { Acks, type AcksName, Compression, type CompressionName } from "../../base/records/record-batch.ts";
+import type { ThrottleEvent } from "../connection/throttle-dial.ts";
+import { checkNames, checkNumber, type NumberOption, refuse } from "./option-checks.ts";
+import { type ResolvedSecurity, resolveSecurity, SECURITY_NAMES, type SecurityOptions } from "./security-options.ts";
 
 /**
  * The numeric options with their defaults and limits. Each comment repeats these numbers, because editors show users

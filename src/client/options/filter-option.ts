@@ -1,8 +1,8 @@
-import { QuireError } from "../../base/errors.js";
-import { compileFilter } from "../../base/filters/compile-filter.js";
-import { type Filter, normalFilter } from "../../base/filters/filter.js";
-import { shown } from "../../base/shown.js";
-import { checkNames, refuse } from "./option-checks.js";
+import { QuireError } from "../../base/errors.ts";
+import { compileFilter } from "../../base/filters/compile-filter.ts";
+import { type Filter, normalFilter } from "../../base/filters/filter.ts";
+import { shown } from "../../base/shown.ts";
+import { checkNames, refuse } from "./option-checks.ts";
 
 const EXAMPLE = `{ key: "orders.*" } or { where: "region = 'eu'" }`;
 

@@ -3,10 +3,10 @@
  * what to use instead.
  */
 
-import { QuireError } from "../../base/errors.js";
-import { shortened, shown } from "../../base/shown.js";
-import { suggest } from "../../base/text/suggest.js";
-import { optionRemedy } from "./option-remedy.js";
+import { QuireError } from "../../base/errors.ts";
+import { shortened, shown } from "../../base/shown.ts";
+import { suggest } from "../../base/text/suggest.ts";
+import { optionRemedy } from "./option-remedy.ts";
 
 /** The default (`value`) and the limits of a numeric option. */
 export interface NumberOption {

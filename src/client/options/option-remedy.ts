@@ -2,7 +2,7 @@
  * Remedies for options that belong to another method, or to BullMQ. Spelling does not lead from these names to the
  * right ones.
  */
-import { TOPIC_SETTING_NAMES } from "../../base/topics/topic-settings.js";
+import { TOPIC_SETTING_NAMES } from "../../base/topics/topic-settings.ts";
 
 const SCHEMA = "it is an option of the topic: pass it to quire.topic(name, { schema, onInvalid })";
 const KEEPING = "a queue group keeps finished jobs only with keepFinished: { ms }, and dead letters until discardDead";

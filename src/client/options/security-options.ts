@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
-import { joinBasic } from "../../base/access/basic-credentials.js";
-import { QuireError } from "../../base/errors.js";
-import { type ClientTls, loadClientTls } from "../../wire/channel/client-tls.js";
-import { checkNames, refuse } from "./option-checks.js";
+import { joinBasic } from "../../base/access/basic-credentials.ts";
+import { QuireError } from "../../base/errors.ts";
+import { type ClientTls, loadClientTls } from "../../wire/channel/client-tls.ts";
+import { checkNames, refuse } from "./option-checks.ts";
 
 /**
  * Certificates and keys are in PEM format. Files are read again for each new connection, so they can be renewed while

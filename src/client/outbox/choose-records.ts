@@ -1,4 +1,4 @@
-import { MIB } from "../../base/limits.js";
+import { MIB } from "../../base/limits.ts";
 
 /** A pending record. */
 export interface Candidate {

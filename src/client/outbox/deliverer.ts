@@ -1,9 +1,9 @@
-import { QuireError, type Reason } from "../../base/errors.js";
-import { chooseRecords } from "./choose-records.js";
-import { type RecordRow, recordOf } from "./record-row.js";
-import type { ResolvedRelayOptions } from "./relay-options.js";
-import type { Delivery, OutboxState, RelayTables } from "./relay-tables.js";
-import type { TicketOutcome, Tickets } from "./tickets.js";
+import { QuireError, type Reason } from "../../base/errors.ts";
+import { chooseRecords } from "./choose-records.ts";
+import { type RecordRow, recordOf } from "./record-row.ts";
+import type { ResolvedRelayOptions } from "./relay-options.ts";
+import type { Delivery, OutboxState, RelayTables } from "./relay-tables.ts";
+import type { TicketOutcome, Tickets } from "./tickets.ts";
 
 /**
  * The errors that one record can cause, and that do not pass by themselves. After all others, the records are tried

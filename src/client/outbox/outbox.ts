@@ -1,18 +1,18 @@
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
-import type { Key } from "../produce/send-options.js";
-import type { Quire } from "../quire.js";
-import type { Topic } from "../topic.js";
-import { Transaction, type TransactionSendOptions } from "../transaction/transaction.js";
-import { rowValues, WRITTEN_COLUMNS, WRITTEN_VALUES } from "./record-row.js";
-import { Relay } from "./relay.js";
-import { type RelayOptions, resolveRelayOptions } from "./relay-options.js";
-import { rowsOf, type SqlClient, type SqlPool } from "./sql-client.js";
-import { libraryOf } from "./sql-libraries.js";
-import { type SqlTransaction, statementRunner } from "./sql-transaction.js";
-import { tableDefinition } from "./table-definition.js";
-import { type TableNames, tableNames } from "./table-names.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.ts";
+import type { Key } from "../produce/send-options.ts";
+import type { Quire } from "../quire.ts";
+import type { Topic } from "../topic.ts";
+import { Transaction, type TransactionSendOptions } from "../transaction/transaction.ts";
+import { rowValues, WRITTEN_COLUMNS, WRITTEN_VALUES } from "./record-row.ts";
+import { Relay } from "./relay.ts";
+import { type RelayOptions, resolveRelayOptions } from "./relay-options.ts";
+import { rowsOf, type SqlClient, type SqlPool } from "./sql-client.ts";
+import { libraryOf } from "./sql-libraries.ts";
+import { type SqlTransaction, statementRunner } from "./sql-transaction.ts";
+import { tableDefinition } from "./table-definition.ts";
+import { type TableNames, tableNames } from "./table-names.ts";
 
 export interface OutboxOptions {
   /** The table, as `NAME` or `SCHEMA.NAME`. Upper and lower case differ. Default: `quire_outbox`. */

@@ -1,9 +1,9 @@
 /** Converts between a record and its row. */
-import { QuireError } from "../../base/errors.js";
-import { checkTopicName } from "../../base/names.js";
-import { hasJobFeatures, type JobOptions } from "../../base/queues/job-options.js";
-import type { WriteRequest } from "../produce/topic-writer.js";
-import type { TextValues } from "./sql-libraries.js";
+import { QuireError } from "../../base/errors.ts";
+import { checkTopicName } from "../../base/names.ts";
+import { hasJobFeatures, type JobOptions } from "../../base/queues/job-options.ts";
+import type { WriteRequest } from "../produce/topic-writer.ts";
+import type { TextValues } from "./sql-libraries.ts";
 
 /** The row of a record. Numbers and JSON are text. */
 export interface RecordRow {

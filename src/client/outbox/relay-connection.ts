@@ -1,7 +1,7 @@
-import { QuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { abortable } from "../../base/waiting.js";
-import type { SqlClient, SqlPool, SqlPoolClient } from "./sql-client.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { abortable } from "../../base/waiting.ts";
+import type { SqlClient, SqlPool, SqlPoolClient } from "./sql-client.ts";
 
 /** Without a limit, a connection to a machine that has failed would hang until TCP gives up. */
 const QUERY_MS_MAX = 30_000;

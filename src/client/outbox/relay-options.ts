@@ -1,4 +1,4 @@
-import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.ts";
 
 export interface RelayOptions {
   /** The time in milliseconds between looks at the table when no notification arrives. 10 to 60,000; default 1,000. */

@@ -1,9 +1,9 @@
-import { QuireError } from "../../base/errors.js";
-import type { Candidate } from "./choose-records.js";
-import { decodedRow, READ_COLUMNS, type RecordRow, type SelectedRow } from "./record-row.js";
-import { rowsOf, type SqlClient } from "./sql-client.js";
-import type { TableNames } from "./table-names.js";
-import type { Ticket } from "./tickets.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Candidate } from "./choose-records.ts";
+import { decodedRow, READ_COLUMNS, type RecordRow, type SelectedRow } from "./record-row.ts";
+import { rowsOf, type SqlClient } from "./sql-client.ts";
+import type { TableNames } from "./table-names.ts";
+import type { Ticket } from "./tickets.ts";
 
 /** Records that are delivered in one transaction of Quire. */
 export interface Delivery {

@@ -1,16 +1,16 @@
-import { QuireError } from "../../base/errors.js";
-import { onAbort } from "../../base/on-abort.js";
-import { retryDelayMs } from "../../base/retry.js";
-import { systemClock, systemRandom } from "../../base/system-ports.js";
-import { abortable, pause } from "../../base/waiting.js";
-import type { Quire } from "../quire.js";
-import { Deliverer } from "./deliverer.js";
-import { RelayConnection } from "./relay-connection.js";
-import type { ResolvedRelayOptions } from "./relay-options.js";
-import { RelayTables } from "./relay-tables.js";
-import type { SqlPool } from "./sql-client.js";
-import type { TableNames } from "./table-names.js";
-import { Tickets } from "./tickets.js";
+import { QuireError } from "../../base/errors.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import { retryDelayMs } from "../../base/retry.ts";
+import { systemClock, systemRandom } from "../../base/system-ports.ts";
+import { abortable, pause } from "../../base/waiting.ts";
+import type { Quire } from "../quire.ts";
+import { Deliverer } from "./deliverer.ts";
+import { RelayConnection } from "./relay-connection.ts";
+import type { ResolvedRelayOptions } from "./relay-options.ts";
+import { RelayTables } from "./relay-tables.ts";
+import type { SqlPool } from "./sql-client.ts";
+import type { TableNames } from "./table-names.ts";
+import { Tickets } from "./tickets.ts";
 
 interface Session {
   readonly connection: RelayConnection;

@@ -1,6 +1,6 @@
-import { refuse } from "../options/option-checks.js";
-import { rowsOf, type SqlClient } from "./sql-client.js";
-import { type LibraryTransaction, libraryOf, type TextValues } from "./sql-libraries.js";
+import { refuse } from "../options/option-checks.ts";
+import { rowsOf, type SqlClient } from "./sql-client.ts";
+import { type LibraryTransaction, libraryOf, type TextValues } from "./sql-libraries.ts";
 
 /**
  * A transaction of Prisma, Drizzle, Kysely, Knex or TypeORM, or the client of `pg` on which a transaction has begun.

@@ -1,4 +1,4 @@
-import type { TableNames } from "./table-names.js";
+import type { TableNames } from "./table-names.ts";
 
 /**
  * Returns one SQL statement that creates an outbox unless it exists. It takes no lock on an existing one, so every

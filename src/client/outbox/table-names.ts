@@ -1,4 +1,4 @@
-import { refuse } from "../options/option-checks.js";
+import { refuse } from "../options/option-checks.ts";
 
 /** The names of an outbox's objects. All but `channel` and `topicPrefix` are quoted for SQL. */
 export interface TableNames {

@@ -1,8 +1,8 @@
-import { QuireError } from "../../base/errors.js";
-import type { Quire } from "../quire.js";
-import { text } from "../shared/serializers.js";
-import type { Topic } from "../topic.js";
-import type { Transaction } from "../transaction/transaction.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Quire } from "../quire.ts";
+import { text } from "../shared/serializers.ts";
+import type { Topic } from "../topic.ts";
+import type { Transaction } from "../transaction/transaction.ts";
 
 /** Two consecutive offsets in the ticket topic, which no other delivery has. */
 export interface Ticket {

@@ -1,5 +1,5 @@
-import type { OutgoingBatch } from "./outgoing-batch.js";
-import type { SendWindow } from "./send-window.js";
+import type { OutgoingBatch } from "./outgoing-batch.ts";
+import type { SendWindow } from "./send-window.ts";
 
 /** The terms on which a record joins a batch of its partition. */
 export interface AppendOptions {

@@ -1,5 +1,5 @@
-import { KIB } from "../../base/limits.js";
-import { RecordsEncoder } from "../../wire/codecs/records-codec.js";
+import { KIB } from "../../base/limits.ts";
+import { RecordsEncoder } from "../../wire/codecs/records-codec.ts";
 
 const INITIAL_BYTES = 4_096;
 const ENCODERS_MAX = 32;

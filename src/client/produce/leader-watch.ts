@@ -1,7 +1,7 @@
-import type { QuireError } from "../../base/errors.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { KnownLeader } from "../connection/metadata-cache.js";
-import { ConditionTimer } from "../shared/condition-timer.js";
+import type { QuireError } from "../../base/errors.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import type { KnownLeader } from "../connection/metadata-cache.ts";
+import { ConditionTimer } from "../shared/condition-timer.ts";
 
 /**
  * The time that batches in flight wait for answers from a leader that has been replaced. After this time, their outcome

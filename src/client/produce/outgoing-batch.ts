@@ -1,16 +1,16 @@
-import { crc32 } from "../../base/algorithms/crc32.js";
-import { murmur2 } from "../../base/algorithms/murmur2.js";
-import { assert } from "../../base/assert.js";
-import type { QuireError } from "../../base/errors.js";
-import type { BatchJob, Duplicate, JobOptions } from "../../base/queues/job-options.js";
-import { plainHeader, type RecordBatchHeader, withBody } from "../../base/records/record-batch.js";
-import { type HeaderContent, RecordsCursor, type RecordsEncoder } from "../../wire/codecs/records-codec.js";
-import { type BatchCompressor, COMPRESS_BYTES_MIN } from "../compression/batch-compressor.js";
-import type { EncoderPool } from "./encoder-pool.js";
-import type { QueuedBatch } from "./partition-queue.js";
-import { jobSize } from "./record-size.js";
-import type { SendWindow, WindowEntry } from "./send-window.js";
-import type { BatchSequence } from "./sequence-counter.js";
+import { crc32 } from "../../base/algorithms/crc32.ts";
+import { murmur2 } from "../../base/algorithms/murmur2.ts";
+import { assert } from "../../base/assert.ts";
+import type { QuireError } from "../../base/errors.ts";
+import type { BatchJob, Duplicate, JobOptions } from "../../base/queues/job-options.ts";
+import { plainHeader, type RecordBatchHeader, withBody } from "../../base/records/record-batch.ts";
+import { type HeaderContent, RecordsCursor, type RecordsEncoder } from "../../wire/codecs/records-codec.ts";
+import { type BatchCompressor, COMPRESS_BYTES_MIN } from "../compression/batch-compressor.ts";
+import type { EncoderPool } from "./encoder-pool.ts";
+import type { QueuedBatch } from "./partition-queue.ts";
+import { jobSize } from "./record-size.ts";
+import type { SendWindow, WindowEntry } from "./send-window.ts";
+import type { BatchSequence } from "./sequence-counter.ts";
 
 /**
  * A record before it is encoded. Strings are written as UTF-8. An undefined `key` or `value` means that the record has

@@ -1,14 +1,14 @@
-import type { QuireError } from "../../base/errors.js";
-import type { BatchCompressor } from "../compression/batch-compressor.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import type { EncoderPool } from "./encoder-pool.js";
-import type { Attempt, PartitionProducer } from "./partition-producer.js";
-import type { ProduceConnection } from "./produce-connection.js";
-import type { ProducerIdentity } from "./producer-identity.js";
-import type { ReleasedNumbers } from "./released-numbers.js";
-import type { SendBuffer } from "./send-buffer.js";
+import type { QuireError } from "../../base/errors.ts";
+import type { BatchCompressor } from "../compression/batch-compressor.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import type { EncoderPool } from "./encoder-pool.ts";
+import type { Attempt, PartitionProducer } from "./partition-producer.ts";
+import type { ProduceConnection } from "./produce-connection.ts";
+import type { ProducerIdentity } from "./producer-identity.ts";
+import type { ReleasedNumbers } from "./released-numbers.ts";
+import type { SendBuffer } from "./send-buffer.ts";
 
 /** The objects that all partitions of a producer share. */
 export interface PartitionProducerParts {

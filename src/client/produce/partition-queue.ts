@@ -1,4 +1,4 @@
-import { assert } from "../../base/assert.js";
+import { assert } from "../../base/assert.ts";
 
 export interface QueuedBatch {
   /** The position of the batch among all batches of the partition. The queue sets it. */

@@ -1,5 +1,5 @@
-import { partitionOfKey } from "../../base/algorithms/murmur2.js";
-import type { Random } from "../../base/ports.js";
+import { partitionOfKey } from "../../base/algorithms/murmur2.ts";
+import type { Random } from "../../base/ports.ts";
 
 const HANDOVER_MS_MAX = 5;
 /**

@@ -1,8 +1,8 @@
-import { partitionOfKey } from "../../base/algorithms/murmur2.js";
-import { routingKeyOf } from "../../base/topics/key-routing.js";
-import type { OutgoingBatch } from "./outgoing-batch.js";
-import type { PartitionProducer } from "./partition-producer.js";
-import { recordSizeAtMost } from "./record-size.js";
+import { partitionOfKey } from "../../base/algorithms/murmur2.ts";
+import { routingKeyOf } from "../../base/topics/key-routing.ts";
+import type { OutgoingBatch } from "./outgoing-batch.ts";
+import type { PartitionProducer } from "./partition-producer.ts";
+import { recordSizeAtMost } from "./record-size.ts";
 
 export interface Placement {
   readonly partitions: number;

@@ -1,21 +1,21 @@
 import type * as grpc from "@grpc/grpc-js";
-import type { Throttle } from "../../base/access/access.js";
-import { InFlightMap } from "../../base/algorithms/in-flight-map.js";
-import { assert } from "../../base/assert.js";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { limits, MIB } from "../../base/limits.js";
-import type { BatchJob } from "../../base/queues/job-options.js";
-import type { RecordBatchHeader } from "../../base/records/record-batch.js";
-import { retryDelayMs } from "../../base/retry.js";
-import { openBidi } from "../../wire/call.js";
-import { noticeHeaders } from "../../wire/codecs/throttle.js";
-import type { Init, ProduceRequest, ProduceResponse, ProduceResult } from "../../wire/messages/messages.js";
-import { produceService } from "../../wire/services.js";
-import { fromGrpcError, toStatus } from "../../wire/status.js";
-import type { Connections } from "../connection/connections.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import { jobSize } from "./record-size.js";
+import type { Throttle } from "../../base/access/access.ts";
+import { InFlightMap } from "../../base/algorithms/in-flight-map.ts";
+import { assert } from "../../base/assert.ts";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { limits, MIB } from "../../base/limits.ts";
+import type { BatchJob } from "../../base/queues/job-options.ts";
+import type { RecordBatchHeader } from "../../base/records/record-batch.ts";
+import { retryDelayMs } from "../../base/retry.ts";
+import { openBidi } from "../../wire/call.ts";
+import { noticeHeaders } from "../../wire/codecs/throttle.ts";
+import type { Init, ProduceRequest, ProduceResponse, ProduceResult } from "../../wire/messages/messages.ts";
+import { produceService } from "../../wire/services.ts";
+import { fromGrpcError, toStatus } from "../../wire/status.ts";
+import type { Connections } from "../connection/connections.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import { jobSize } from "./record-size.ts";
 
 /** `isWritable` is false while at least this many bytes wait for the socket. */
 const WRITING_BYTES_MAX = 2 * MIB;

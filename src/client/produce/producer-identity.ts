@@ -1,9 +1,9 @@
-import { type QuireError, toQuireError } from "../../base/errors.js";
-import { isAtLimit } from "../../base/retry.js";
-import { produceService } from "../../wire/services.js";
-import type { Calls } from "../connection/calls.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ProducerEpochs } from "./sequence-counter.js";
+import { type QuireError, toQuireError } from "../../base/errors.ts";
+import { isAtLimit } from "../../base/retry.ts";
+import { produceService } from "../../wire/services.ts";
+import type { Calls } from "../connection/calls.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ProducerEpochs } from "./sequence-counter.ts";
 
 export interface ProducerIdentityEvents {
   /** Called when the producer id and its epochs are known. */

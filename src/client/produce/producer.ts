@@ -1,20 +1,20 @@
-import type { QuireError } from "../../base/errors.js";
-import type { Timer } from "../../base/ports.js";
-import { isRefusal } from "../access/refusal.js";
-import type { BatchCompressor } from "../compression/batch-compressor.js";
-import { type Connections, closedError } from "../connection/connections.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import { EncoderPool } from "./encoder-pool.js";
-import { type Attempt, PartitionProducer, type PlaceAgain } from "./partition-producer.js";
-import type { PartitionProducerParts } from "./partition-producer-parts.js";
-import { ProduceConnection } from "./produce-connection.js";
-import { ProducerIdentity } from "./producer-identity.js";
-import { ReleasedNumbers } from "./released-numbers.js";
-import { SendBuffer } from "./send-buffer.js";
-import type { ProducerEpochs } from "./sequence-counter.js";
-import { bufferFullError } from "./write-errors.js";
+import type { QuireError } from "../../base/errors.ts";
+import type { Timer } from "../../base/ports.ts";
+import { isRefusal } from "../access/refusal.ts";
+import type { BatchCompressor } from "../compression/batch-compressor.ts";
+import { type Connections, closedError } from "../connection/connections.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import { EncoderPool } from "./encoder-pool.ts";
+import { type Attempt, PartitionProducer, type PlaceAgain } from "./partition-producer.ts";
+import type { PartitionProducerParts } from "./partition-producer-parts.ts";
+import { ProduceConnection } from "./produce-connection.ts";
+import { ProducerIdentity } from "./producer-identity.ts";
+import { ReleasedNumbers } from "./released-numbers.ts";
+import { SendBuffer } from "./send-buffer.ts";
+import type { ProducerEpochs } from "./sequence-counter.ts";
+import { bufferFullError } from "./write-errors.ts";
 
 /** The transaction to which all batches of a `PartitionProducer` belong. */
 export interface TransactionOfPartition {

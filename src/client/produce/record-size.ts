@@ -1,6 +1,6 @@
 /** Computes the size of a record before it is encoded. */
-import { type JobOptions, jobFeaturesBytes } from "../../base/queues/job-options.js";
-import type { OutgoingRecord } from "./outgoing-batch.js";
+import { type JobOptions, jobFeaturesBytes } from "../../base/queues/job-options.ts";
+import type { OutgoingRecord } from "./outgoing-batch.ts";
 
 /** An upper bound for the encoded size in bytes of a record without its key, value and headers. */
 export const RECORD_ENVELOPE_BYTES = 40;

@@ -1,4 +1,4 @@
-import type { ProducerEpochs } from "./sequence-counter.js";
+import type { ProducerEpochs } from "./sequence-counter.ts";
 
 /**
  * The highest epoch and run number of all released partition producers. Brokers still remember these numbers, so a new

@@ -1,7 +1,7 @@
-import { QuireError } from "../../base/errors.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { SendBuffer, WaitingSend } from "./send-buffer.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { SendBuffer, WaitingSend } from "./send-buffer.ts";
 
 /**
  * Delays sends while their topic or partition is being looked up. The client does not know a topic before its first

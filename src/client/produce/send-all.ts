@@ -1,14 +1,14 @@
-import { QuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { abortable } from "../../base/waiting.js";
-import { checkNames, refuse } from "../options/option-checks.js";
-import type { Serializer } from "../shared/serializers.js";
-import type { AddHeaders } from "../tracing/tracing.js";
-import type { Completion } from "./outgoing-batch.js";
-import { JOB_NAMES, type SendJobOptions } from "./send-job-options.js";
-import { type Headers, type Key, SEND_NAMES, writeRequest } from "./send-options.js";
-import type { SendWindow } from "./send-window.js";
-import type { TopicWriter, WriteRequest } from "./topic-writer.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { abortable } from "../../base/waiting.ts";
+import { checkNames, refuse } from "../options/option-checks.ts";
+import type { Serializer } from "../shared/serializers.ts";
+import type { AddHeaders } from "../tracing/tracing.ts";
+import type { Completion } from "./outgoing-batch.ts";
+import { JOB_NAMES, type SendJobOptions } from "./send-job-options.ts";
+import { type Headers, type Key, SEND_NAMES, writeRequest } from "./send-options.ts";
+import type { SendWindow } from "./send-window.ts";
+import type { TopicWriter, WriteRequest } from "./topic-writer.ts";
 
 export interface SendAllOptions<Value> {
   /** Returns the key of each value. Default: records without keys. */

@@ -1,5 +1,5 @@
-import { Fifo } from "../../base/algorithms/fifo.js";
-import { QuireError } from "../../base/errors.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import { QuireError } from "../../base/errors.ts";
 
 export interface WaitingSend {
   /** The monotonic time in milliseconds at which the send began. */

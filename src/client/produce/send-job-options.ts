@@ -1,8 +1,8 @@
-import { QuireError } from "../../base/errors.js";
-import { checkJobOptions, IdMode, type JobOptionNames, type JobOptions } from "../../base/queues/job-options.js";
-import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.js";
-import { shown } from "../../base/shown.js";
-import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
+import { QuireError } from "../../base/errors.ts";
+import { checkJobOptions, IdMode, type JobOptionNames, type JobOptions } from "../../base/queues/job-options.ts";
+import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.ts";
+import { shown } from "../../base/shown.ts";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.ts";
 
 /**
  * How queue groups deliver a record. Readers and consumer groups ignore these options, and get every record in its

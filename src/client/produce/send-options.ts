@@ -1,14 +1,14 @@
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import type { Duplicate } from "../../base/queues/job-options.js";
-import { shortened, shown } from "../../base/shown.js";
-import type { HeaderContent } from "../../wire/codecs/records-codec.js";
-import { checkNames, refuse } from "../options/option-checks.js";
-import { schemaOf, type TopicSchema } from "../schema/topic-schema.js";
-import type { Serializer } from "../shared/serializers.js";
-import type { Completion } from "./outgoing-batch.js";
-import { JOB_NAMES, jobOptionsOf, type SendJobOptions } from "./send-job-options.js";
-import type { WriteRequest } from "./topic-writer.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import type { Duplicate } from "../../base/queues/job-options.ts";
+import { shortened, shown } from "../../base/shown.ts";
+import type { HeaderContent } from "../../wire/codecs/records-codec.ts";
+import { checkNames, refuse } from "../options/option-checks.ts";
+import { schemaOf, type TopicSchema } from "../schema/topic-schema.ts";
+import type { Serializer } from "../shared/serializers.ts";
+import type { Completion } from "./outgoing-batch.ts";
+import { JOB_NAMES, jobOptionsOf, type SendJobOptions } from "./send-job-options.ts";
+import type { WriteRequest } from "./topic-writer.ts";
 
 /** The key of a record. A string is written as UTF-8. */
 export type Key = string | Uint8Array;

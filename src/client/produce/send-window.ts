@@ -1,6 +1,6 @@
-import type { Clock, Timer } from "../../base/ports.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import { WindowController } from "./window-controller.js";
+import type { Clock, Timer } from "../../base/ports.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import { WindowController } from "./window-controller.ts";
 
 /** The smallest window, in batches: the brokers work on one while the next one is on its way. */
 const BATCHES_MIN = 2;

@@ -1,6 +1,6 @@
-import { limits } from "../../base/limits.js";
-import { withBody } from "../../base/records/record-batch.js";
-import type { ReleasedNumbers } from "./released-numbers.js";
+import { limits } from "../../base/limits.ts";
+import { withBody } from "../../base/records/record-batch.ts";
+import type { ReleasedNumbers } from "./released-numbers.ts";
 
 /** A producer id, and the epochs that this client may use with it. */
 export interface ProducerEpochs {

@@ -1,6 +1,6 @@
-import type { Clock } from "../../base/ports.js";
-import type { SendBuffer } from "./send-buffer.js";
-import type { TopicWriter } from "./topic-writer.js";
+import type { Clock } from "../../base/ports.ts";
+import type { SendBuffer } from "./send-buffer.ts";
+import type { TopicWriter } from "./topic-writer.ts";
 
 /**
  * Idle writers are released whenever this many writers have been created. Each release can use up an epoch, of which a

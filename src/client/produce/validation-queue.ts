@@ -1,8 +1,8 @@
-import { Fifo } from "../../base/algorithms/fifo.js";
-import { QuireError } from "../../base/errors.js";
-import type { Clock, Timer } from "../../base/ports.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { WaitingSend } from "./send-buffer.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { WaitingSend } from "./send-buffer.ts";
 
 interface Entry {
   readonly send: WaitingSend;

@@ -1,5 +1,5 @@
 /** Errors for records that were not written, or that may not have been written. */
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 
 export interface PartitionId {
   readonly topic: string;

@@ -1,5 +1,5 @@
-import { unreachable } from "../../base/assert.js";
-import type { QuireError } from "../../base/errors.js";
+import { unreachable } from "../../base/assert.ts";
+import type { QuireError } from "../../base/errors.ts";
 
 /**
  * Determines what the producer does with a batch after a failed write.

@@ -1,7 +1,7 @@
-import { QuireError } from "../../base/errors.js";
-import { isThenable } from "../handlers/handler.js";
-import type { Job } from "./job.js";
-import { type CheckReturned, failureIn, firstFailureIn, isSettlement } from "./returned-failures.js";
+import { QuireError } from "../../base/errors.ts";
+import { isThenable } from "../handlers/handler.ts";
+import type { Job } from "./job.ts";
+import { type CheckReturned, failureIn, firstFailureIn, isSettlement } from "./returned-failures.ts";
 
 /**
  * Runs a batch of jobs. They are done when the handler returns or its promise is fulfilled, and have failed if it

@@ -1,11 +1,11 @@
-import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.ts";
 import {
   CONCURRENCY_MAX,
   type ResolvedWorkOptions,
   resolveWorkOptions,
   WORK_NAMES,
   type WorkOptions,
-} from "./work-options.js";
+} from "./work-options.ts";
 
 /** `concurrency` counts batches. The limits of the group count jobs. */
 export interface WorkBatchesOptions extends WorkOptions {

@@ -1,9 +1,9 @@
-import type { Clock, Timer } from "../../base/ports.js";
-import { calendarOf } from "../shared/calendar-of.js";
-import { BatchCall, type BatchHandler } from "./batch-call.js";
-import type { BatchShape } from "./batch-options.js";
-import type { Job } from "./job.js";
-import type { CheckReturned } from "./returned-failures.js";
+import type { Clock, Timer } from "../../base/ports.ts";
+import { calendarOf } from "../shared/calendar-of.ts";
+import { BatchCall, type BatchHandler } from "./batch-call.ts";
+import type { BatchShape } from "./batch-options.ts";
+import type { Job } from "./job.ts";
+import type { CheckReturned } from "./returned-failures.ts";
 
 /**
  * Tells a `JobRunner` when to begin jobs, so that they form batches. Jobs wait for their batch in the runner's buffer,

@@ -1,10 +1,10 @@
-import { QuireError } from "../../base/errors.js";
-import { queueLimits } from "../../base/limits.js";
-import type { Clock } from "../../base/ports.js";
-import { queueService } from "../../wire/services.js";
-import type { Metadata } from "../connection/metadata.js";
-import { type ChildJob, childJob } from "./flow-description.js";
-import type { JobPlace } from "./queue-description.js";
+import { QuireError } from "../../base/errors.ts";
+import { queueLimits } from "../../base/limits.ts";
+import type { Clock } from "../../base/ports.ts";
+import { queueService } from "../../wire/services.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import { type ChildJob, childJob } from "./flow-description.ts";
+import type { JobPlace } from "./queue-description.ts";
 
 interface Read {
   readonly offset: number;

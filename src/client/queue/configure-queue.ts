@@ -1,14 +1,14 @@
-import type { WithAuthorship } from "../../base/access/authors.js";
-import { features } from "../../base/feature-level.js";
-import { normalFilter } from "../../base/filters/filter.js";
-import { changesKeeping, hasTenantLimits, type QueueSettings } from "../../base/queues/queue-settings.js";
-import { requireFeature } from "../../base/refusals.js";
-import type { QueueMessage } from "../../wire/generated/messages.js";
-import { queueService } from "../../wire/services.js";
-import type { CallLimits } from "../connection/calls.js";
-import { checkJobFeatures, levelFor } from "../connection/check-level.js";
-import type { Metadata } from "../connection/metadata.js";
-import { checkResultsLevel } from "./job-lookup.js";
+import type { WithAuthorship } from "../../base/access/authors.ts";
+import { features } from "../../base/feature-level.ts";
+import { normalFilter } from "../../base/filters/filter.ts";
+import { changesKeeping, hasTenantLimits, type QueueSettings } from "../../base/queues/queue-settings.ts";
+import { requireFeature } from "../../base/refusals.ts";
+import type { QueueMessage } from "../../wire/generated/messages.ts";
+import { queueService } from "../../wire/services.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import { checkJobFeatures, levelFor } from "../connection/check-level.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import { checkResultsLevel } from "./job-lookup.ts";
 
 /** @internal */
 export interface QueueConfiguration extends WithAuthorship {

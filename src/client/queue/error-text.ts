@@ -1,6 +1,6 @@
 import { inspect } from "node:util";
-import { queueLimits } from "../../base/limits.js";
-import { resultLimits } from "../../base/queues/job-results.js";
+import { queueLimits } from "../../base/limits.ts";
+import { resultLimits } from "../../base/queues/job-results.ts";
 
 /** Causes can form a cycle. */
 const CAUSES_MAX = 3;

@@ -1,7 +1,7 @@
-import { ON_FAILURE, type OnChildFailure } from "../../base/queues/flow-link.js";
-import type { FlowJobMessage } from "../../wire/generated/messages.js";
-import { decodeResult } from "./job-result.js";
-import type { JobPlace, JobState } from "./queue-description.js";
+import { ON_FAILURE, type OnChildFailure } from "../../base/queues/flow-link.ts";
+import type { FlowJobMessage } from "../../wire/generated/messages.ts";
+import { decodeResult } from "./job-result.ts";
+import type { JobPlace, JobState } from "./queue-description.ts";
 
 /**
  * A `blocked` job waits for children. A `missing` one was deleted before it had ended. `pending` stands for any

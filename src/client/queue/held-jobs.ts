@@ -1,13 +1,13 @@
-import { InFlightMap } from "../../base/algorithms/in-flight-map.js";
-import { QuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import type { LeasedJobsMessage, LeaseMessage } from "../../wire/generated/messages.js";
-import type { Serializer } from "../shared/serializers.js";
-import type { ChildrenReader } from "./children-reader.js";
-import { HeldLease, type LeaseOwner, type LeaseSource } from "./held-lease.js";
-import type { Job } from "./job.js";
-import type { JobRunner } from "./job-runner.js";
-import { RELEASE, type ResultSender } from "./result-sender.js";
+import { InFlightMap } from "../../base/algorithms/in-flight-map.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { LeasedJobsMessage, LeaseMessage } from "../../wire/generated/messages.ts";
+import type { Serializer } from "../shared/serializers.ts";
+import type { ChildrenReader } from "./children-reader.ts";
+import { HeldLease, type LeaseOwner, type LeaseSource } from "./held-lease.ts";
+import type { Job } from "./job.ts";
+import type { JobRunner } from "./job-runner.ts";
+import { RELEASE, type ResultSender } from "./result-sender.ts";
 
 export interface HeldJobsParts {
   readonly topic: string;

@@ -1,14 +1,14 @@
-import { assert } from "../../base/assert.js";
-import type { Clock } from "../../base/ports.js";
-import { RecordsCursor } from "../../wire/codecs/records-codec.js";
-import type { LeaseMessage } from "../../wire/generated/messages.js";
-import { refuse } from "../options/option-checks.js";
-import { BodyCopier } from "../read/received-record.js";
-import type { Serializer } from "../shared/serializers.js";
-import type { Freshness } from "./block-watch.js";
-import type { ChildrenReader } from "./children-reader.js";
-import { attemptAt, Job } from "./job.js";
-import type { Verdicts } from "./verdicts.js";
+import { assert } from "../../base/assert.ts";
+import type { Clock } from "../../base/ports.ts";
+import { RecordsCursor } from "../../wire/codecs/records-codec.ts";
+import type { LeaseMessage } from "../../wire/generated/messages.ts";
+import { refuse } from "../options/option-checks.ts";
+import { BodyCopier } from "../read/received-record.ts";
+import type { Serializer } from "../shared/serializers.ts";
+import type { Freshness } from "./block-watch.ts";
+import type { ChildrenReader } from "./children-reader.ts";
+import { attemptAt, Job } from "./job.ts";
+import type { Verdicts } from "./verdicts.ts";
 
 export interface LeaseOwner {
   readonly topic: string;

@@ -1,4 +1,4 @@
-import type { Clock } from "../../base/ports.js";
+import type { Clock } from "../../base/ports.ts";
 
 /** A worker, as the isolation of its process sees it. @internal */
 export interface IsolatedWorker {

@@ -1,13 +1,13 @@
-import type { QuireError, Reason } from "../../base/errors.js";
-import { MIB } from "../../base/limits.js";
-import { isRefusal } from "../access/refusal.js";
-import type { Committer } from "../transaction/committer.js";
-import type { Transaction } from "../transaction/transaction.js";
-import { errorText } from "./error-text.js";
-import type { HeldLease } from "./held-lease.js";
-import type { JobResult } from "./job.js";
-import { DONE, type ResultSender, type ResultSenderParts } from "./result-sender.js";
-import { type JobVerdict, Verdicts } from "./verdicts.js";
+import type { QuireError, Reason } from "../../base/errors.ts";
+import { MIB } from "../../base/limits.ts";
+import { isRefusal } from "../access/refusal.ts";
+import type { Committer } from "../transaction/committer.ts";
+import type { Transaction } from "../transaction/transaction.ts";
+import { errorText } from "./error-text.ts";
+import type { HeldLease } from "./held-lease.ts";
+import type { JobResult } from "./job.ts";
+import { DONE, type ResultSender, type ResultSenderParts } from "./result-sender.ts";
+import { type JobVerdict, Verdicts } from "./verdicts.ts";
 
 export interface JobCommitsParts extends Pick<ResultSenderParts, "onVerdict"> {
   readonly queueId: number;

@@ -1,17 +1,17 @@
 import type * as grpc from "@grpc/grpc-js";
-import { Fifo } from "../../base/algorithms/fifo.js";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { onAbort } from "../../base/on-abort.js";
-import { openServerStream } from "../../wire/call.js";
-import type { WatchJobsResponse } from "../../wire/generated/messages.js";
-import { queueService } from "../../wire/services.js";
-import { fromGrpcError } from "../../wire/status.js";
-import { isRefusal } from "../access/refusal.js";
-import type { Connections } from "../connection/connections.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import { type JobEvent, jobEvent } from "./queue-description.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import { openServerStream } from "../../wire/call.ts";
+import type { WatchJobsResponse } from "../../wire/generated/messages.ts";
+import { queueService } from "../../wire/services.ts";
+import { fromGrpcError } from "../../wire/status.ts";
+import { isRefusal } from "../access/refusal.ts";
+import type { Connections } from "../connection/connections.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import { type JobEvent, jobEvent } from "./queue-description.ts";
 
 /** @internal */
 export interface JobEventsParts {

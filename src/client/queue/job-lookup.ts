@@ -1,16 +1,16 @@
 /** Implements `Queue.job` and `Queue.result`. */
 
-import { QuireError } from "../../base/errors.js";
-import { queueLimits } from "../../base/limits.js";
-import type { AwaitedJobMessage, JobReferenceMessage } from "../../wire/generated/messages.js";
-import { JOB_STATE_NAMES } from "../../wire/messages/queue-messages.js";
-import { queueService } from "../../wire/services.js";
-import type { CallLimits } from "../connection/calls.js";
-import { checkJobFeatures } from "../connection/check-level.js";
-import type { Metadata } from "../connection/metadata.js";
-import { refuse } from "../options/option-checks.js";
-import { decodeResult } from "./job-result.js";
-import { type JobDetails, jobDescription } from "./queue-description.js";
+import { QuireError } from "../../base/errors.ts";
+import { queueLimits } from "../../base/limits.ts";
+import type { AwaitedJobMessage, JobReferenceMessage } from "../../wire/generated/messages.ts";
+import { JOB_STATE_NAMES } from "../../wire/messages/queue-messages.ts";
+import { queueService } from "../../wire/services.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import { checkJobFeatures } from "../connection/check-level.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import { refuse } from "../options/option-checks.ts";
+import { decodeResult } from "./job-result.ts";
+import { type JobDetails, jobDescription } from "./queue-description.ts";
 
 interface NamedJob {
   readonly topic: string;

@@ -1,9 +1,9 @@
 /** The format of what handlers return: JSON, or no bytes for `undefined`. */
 import { isUtf8 } from "node:buffer";
-import { resultLimits, resultTooLarge } from "../../base/queues/job-results.js";
-import { checkNothingIsLost } from "../shared/serializers.js";
-import { errorText } from "./error-text.js";
-import type { JobResult } from "./job.js";
+import { resultLimits, resultTooLarge } from "../../base/queues/job-results.ts";
+import { checkNothingIsLost } from "../shared/serializers.ts";
+import { errorText } from "./error-text.ts";
+import type { JobResult } from "./job.ts";
 
 /**
  * Counting the exact number would cost a call into Node for each job.

@@ -1,16 +1,16 @@
-import { Fifo } from "../../base/algorithms/fifo.js";
-import { QuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { isThenable } from "../handlers/handler.js";
-import { calendarOf } from "../shared/calendar-of.js";
-import type { BatchSlots } from "./batch-slots.js";
-import { errorText, stackText } from "./error-text.js";
-import type { HeldLease } from "./held-lease.js";
-import type { Isolation } from "./isolation.js";
-import type { Job, JobResult } from "./job.js";
-import { encodeResult } from "./job-result.js";
-import { DONE, RELEASE } from "./result-sender.js";
-import type { CheckReturned } from "./returned-failures.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { isThenable } from "../handlers/handler.ts";
+import { calendarOf } from "../shared/calendar-of.ts";
+import type { BatchSlots } from "./batch-slots.ts";
+import { errorText, stackText } from "./error-text.ts";
+import type { HeldLease } from "./held-lease.ts";
+import type { Isolation } from "./isolation.ts";
+import type { Job, JobResult } from "./job.ts";
+import { encodeResult } from "./job-result.ts";
+import { DONE, RELEASE } from "./result-sender.ts";
+import type { CheckReturned } from "./returned-failures.ts";
 
 export interface JobRunnerParts {
   readonly clock: Clock;

@@ -1,4 +1,4 @@
-import { MIB } from "../../base/limits.js";
+import { MIB } from "../../base/limits.ts";
 
 /** The period of a worker's timer. @internal */
 export const TICK_MS = 50;

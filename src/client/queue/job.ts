@@ -1,13 +1,13 @@
-import { QuireError } from "../../base/errors.js";
-import { queueLimits } from "../../base/limits.js";
-import type { RecordsCursor } from "../../wire/codecs/records-codec.js";
-import { checkNumber, refuse } from "../options/option-checks.js";
-import { type BodyCopier, ReceivedRecord } from "../read/received-record.js";
-import type { Serializer } from "../shared/serializers.js";
-import { notTransactional, Transaction } from "../transaction/transaction.js";
-import type { ChildrenReader } from "./children-reader.js";
-import type { ChildJob } from "./flow-description.js";
-import type { JobVerdict, Verdicts } from "./verdicts.js";
+import { QuireError } from "../../base/errors.ts";
+import { queueLimits } from "../../base/limits.ts";
+import type { RecordsCursor } from "../../wire/codecs/records-codec.ts";
+import { checkNumber, refuse } from "../options/option-checks.ts";
+import { type BodyCopier, ReceivedRecord } from "../read/received-record.ts";
+import type { Serializer } from "../shared/serializers.ts";
+import { notTransactional, Transaction } from "../transaction/transaction.ts";
+import type { ChildrenReader } from "./children-reader.ts";
+import type { ChildJob } from "./flow-description.ts";
+import type { JobVerdict, Verdicts } from "./verdicts.ts";
 
 /** Runs one job. The job is done when the handler returns or its promise is fulfilled, and has failed if it throws. */
 export type JobHandler<Value> = (value: Value, job: Job<Value>) => unknown;

@@ -1,12 +1,12 @@
-import { type Filter, normalFilter } from "../../base/filters/filter.js";
-import { asOptions, type NamedQueueSetting, queueSettingRows } from "../../base/queues/queue-setting-rows.js";
-import type { ScopedName } from "../../base/queues/served-queue.js";
-import type { DisplayName } from "../../base/topics/display-name.js";
-import type { PartitionWait } from "../../base/topics/partition-wait.js";
-import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/generated/messages.js";
-import { partitionWaitFrom } from "../../wire/messages/group-messages.js";
-import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.js";
-import type { KeepFinished, QueueLimits, QueueOptions, QueueRetries } from "./work-options.js";
+import { type Filter, normalFilter } from "../../base/filters/filter.ts";
+import { asOptions, type NamedQueueSetting, queueSettingRows } from "../../base/queues/queue-setting-rows.ts";
+import type { ScopedName } from "../../base/queues/served-queue.ts";
+import type { DisplayName } from "../../base/topics/display-name.ts";
+import type { PartitionWait } from "../../base/topics/partition-wait.ts";
+import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/generated/messages.ts";
+import { partitionWaitFrom } from "../../wire/messages/group-messages.ts";
+import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.ts";
+import type { KeepFinished, QueueLimits, QueueOptions, QueueRetries } from "./work-options.ts";
 
 /** A queue group with its settings. */
 export interface QueueSummary

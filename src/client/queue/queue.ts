@@ -1,21 +1,21 @@
-import { QuireError } from "../../base/errors.js";
-import { queueLimits } from "../../base/limits.js";
-import { QUEUE_OPTION_NAMES } from "../../base/queues/queue-setting-rows.js";
-import { shown } from "../../base/shown.js";
-import { DELAY_MS_MAX } from "../../base/waiting.js";
-import type { JobReferenceMessage, QueueMessage } from "../../wire/generated/messages.js";
-import { JOB_STATE_NAMES } from "../../wire/messages/queue-messages.js";
-import { queueService } from "../../wire/services.js";
-import { type CallLimits, LIMIT_NAMES } from "../connection/calls.js";
-import { checkJobFeatures } from "../connection/check-level.js";
-import type { Metadata } from "../connection/metadata.js";
-import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
-import { jobOptionsOf, type SendJobOptions } from "../produce/send-job-options.js";
-import { allPages } from "../shared/all-pages.js";
-import { configureQueue, type QueueConfiguration } from "./configure-queue.js";
-import { type FlowDescription, flowDescription } from "./flow-description.js";
-import { JobEvents, type JobEventsParts } from "./job-events.js";
-import { checkResultsLevel, getJob, referenceToId, resultOf } from "./job-lookup.js";
+import { QuireError } from "../../base/errors.ts";
+import { queueLimits } from "../../base/limits.ts";
+import { QUEUE_OPTION_NAMES } from "../../base/queues/queue-setting-rows.ts";
+import { shown } from "../../base/shown.ts";
+import { DELAY_MS_MAX } from "../../base/waiting.ts";
+import type { JobReferenceMessage, QueueMessage } from "../../wire/generated/messages.ts";
+import { JOB_STATE_NAMES } from "../../wire/messages/queue-messages.ts";
+import { queueService } from "../../wire/services.ts";
+import { type CallLimits, LIMIT_NAMES } from "../connection/calls.ts";
+import { checkJobFeatures } from "../connection/check-level.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.ts";
+import { jobOptionsOf, type SendJobOptions } from "../produce/send-job-options.ts";
+import { allPages } from "../shared/all-pages.ts";
+import { configureQueue, type QueueConfiguration } from "./configure-queue.ts";
+import { type FlowDescription, flowDescription } from "./flow-description.ts";
+import { JobEvents, type JobEventsParts } from "./job-events.ts";
+import { checkResultsLevel, getJob, referenceToId, resultOf } from "./job-lookup.ts";
 import {
   type JobDescription,
   type JobDetails,
@@ -27,9 +27,9 @@ import {
   type QueueSummary,
   queueDescription,
   queueSummary,
-} from "./queue-description.js";
-import type { ResultWaits } from "./result-waits.js";
-import { checkQueueName, isSecond, type QueueOptions, rethrowWithOptionName, settingsOf } from "./work-options.js";
+} from "./queue-description.ts";
+import type { ResultWaits } from "./result-waits.ts";
+import { checkQueueName, isSecond, type QueueOptions, rethrowWithOptionName, settingsOf } from "./work-options.ts";
 
 export interface ListQueuesOptions extends CallLimits {
   /** Only the groups of this topic. */

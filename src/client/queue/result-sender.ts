@@ -1,16 +1,16 @@
-import { InFlightMap } from "../../base/algorithms/in-flight-map.js";
-import { features, supports } from "../../base/feature-level.js";
-import { queueLimits } from "../../base/limits.js";
-import { resultLimits } from "../../base/queues/job-results.js";
-import { PackedResults } from "../../base/queues/packed-results.js";
-import type { SettlementResultMessage } from "../../wire/generated/messages.js";
-import { OUTCOMES } from "../../wire/messages/queue-messages.js";
-import { fromStatus } from "../../wire/status.js";
-import type { HeldLease } from "./held-lease.js";
-import type { Job, JobResult } from "./job.js";
-import { utf8BytesAtMost } from "./job-result.js";
-import { type JobVerdict, Verdicts } from "./verdicts.js";
-import type { WorkLink } from "./work-link.js";
+import { InFlightMap } from "../../base/algorithms/in-flight-map.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { queueLimits } from "../../base/limits.ts";
+import { resultLimits } from "../../base/queues/job-results.ts";
+import { PackedResults } from "../../base/queues/packed-results.ts";
+import type { SettlementResultMessage } from "../../wire/generated/messages.ts";
+import { OUTCOMES } from "../../wire/messages/queue-messages.ts";
+import { fromStatus } from "../../wire/status.ts";
+import type { HeldLease } from "./held-lease.ts";
+import type { Job, JobResult } from "./job.ts";
+import { utf8BytesAtMost } from "./job-result.ts";
+import { type JobVerdict, Verdicts } from "./verdicts.ts";
+import type { WorkLink } from "./work-link.ts";
 
 /** The same result for jobs of one lease. */
 interface Settlement {

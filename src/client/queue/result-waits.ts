@@ -1,14 +1,14 @@
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { queueLimits } from "../../base/limits.js";
-import { onAbort } from "../../base/on-abort.js";
-import { resultLimits } from "../../base/queues/job-results.js";
-import { mayRetryRead } from "../../base/retry.js";
-import { pause } from "../../base/waiting.js";
-import type { AwaitedJobMessage, JobReferenceMessage } from "../../wire/generated/messages.js";
-import { queueService } from "../../wire/services.js";
-import type { CallLimits } from "../connection/calls.js";
-import { calendarOf } from "../shared/calendar-of.js";
-import type { JobEventsParts } from "./job-events.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { queueLimits } from "../../base/limits.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import { resultLimits } from "../../base/queues/job-results.ts";
+import { mayRetryRead } from "../../base/retry.ts";
+import { pause } from "../../base/waiting.ts";
+import type { AwaitedJobMessage, JobReferenceMessage } from "../../wire/generated/messages.ts";
+import { queueService } from "../../wire/services.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import { calendarOf } from "../shared/calendar-of.ts";
+import type { JobEventsParts } from "./job-events.ts";
 
 interface Wait {
   readonly topic: string;

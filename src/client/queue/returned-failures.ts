@@ -1,9 +1,9 @@
 /** Finds the failures that a handler returns instead of throwing them. */
 import { types } from "node:util";
-import { QuireError } from "../../base/errors.js";
-import type { Logger } from "../../base/ports.js";
-import { warnVisibly } from "../shared/warn-visibly.js";
-import { errorText } from "./error-text.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Logger } from "../../base/ports.ts";
+import { warnVisibly } from "../shared/warn-visibly.ts";
+import { errorText } from "./error-text.ts";
 
 interface Failure {
   readonly reason: unknown;

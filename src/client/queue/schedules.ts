@@ -1,5 +1,5 @@
-import { queueLimits } from "../../base/limits.js";
-import { checkScheduleName } from "../../base/names.js";
+import { queueLimits } from "../../base/limits.ts";
+import { checkScheduleName } from "../../base/names.ts";
 import {
   MISSED_OCCURRENCES,
   type MissedOccurrences,
@@ -7,18 +7,18 @@ import {
   SCHEDULE_RULES,
   type ScheduleHolder,
   type ScheduleOverlap,
-} from "../../base/queues/schedule-rules.js";
-import { abortable } from "../../base/waiting.js";
-import type { ScheduleMessage } from "../../wire/generated/messages.js";
-import { queueService } from "../../wire/services.js";
-import type { CallLimits } from "../connection/calls.js";
-import { checkJobFeatures } from "../connection/check-level.js";
-import type { Metadata } from "../connection/metadata.js";
-import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
-import { type Headers, type Key, writeRequest } from "../produce/send-options.js";
-import { allPages } from "../shared/all-pages.js";
-import type { Serializer } from "../shared/serializers.js";
-import { deleteOnce } from "./queue.js";
+} from "../../base/queues/schedule-rules.ts";
+import { abortable } from "../../base/waiting.ts";
+import type { ScheduleMessage } from "../../wire/generated/messages.ts";
+import { queueService } from "../../wire/services.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import { checkJobFeatures } from "../connection/check-level.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.ts";
+import { type Headers, type Key, writeRequest } from "../produce/send-options.ts";
+import { allPages } from "../shared/all-pages.ts";
+import type { Serializer } from "../shared/serializers.ts";
+import { deleteOnce } from "./queue.ts";
 
 /** Either `cron` or `everyMs` must be set. */
 export interface ScheduleOptions extends CallLimits {

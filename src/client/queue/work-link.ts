@@ -1,17 +1,17 @@
 import type * as grpc from "@grpc/grpc-js";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { resultBytesOf, takeMessage } from "../../base/queues/job-results.js";
-import { openBidi } from "../../wire/call.js";
-import type { WorkOpenMessage, WorkResponse } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { SettlementMessage, WorkRequest } from "../../wire/messages/work-messages.js";
-import { queueService } from "../../wire/services.js";
-import { fromGrpcError } from "../../wire/status.js";
-import type { Connections } from "../connection/connections.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import { BlockWatch, type Freshness } from "./block-watch.js";
-import type { Congestion } from "./congestion.js";
-import type { LeaseSource } from "./held-lease.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { resultBytesOf, takeMessage } from "../../base/queues/job-results.ts";
+import { openBidi } from "../../wire/call.ts";
+import type { WorkOpenMessage, WorkResponse } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { SettlementMessage, WorkRequest } from "../../wire/messages/work-messages.ts";
+import { queueService } from "../../wire/services.ts";
+import { fromGrpcError } from "../../wire/status.ts";
+import type { Connections } from "../connection/connections.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import { BlockWatch, type Freshness } from "./block-watch.ts";
+import type { Congestion } from "./congestion.ts";
+import type { LeaseSource } from "./held-lease.ts";
 
 export interface WorkLinkParts {
   readonly connections: Connections;

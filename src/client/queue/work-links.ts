@@ -1,11 +1,11 @@
-import { QuireError } from "../../base/errors.js";
-import { PriorityShare } from "../../base/queues/priority-share.js";
-import { retryDelayMs } from "../../base/retry.js";
-import type { LeaseMessage } from "../../wire/generated/messages.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import { Congestion } from "./congestion.js";
-import { WorkLink, type WorkLinkParts } from "./work-link.js";
+import { QuireError } from "../../base/errors.ts";
+import { PriorityShare } from "../../base/queues/priority-share.ts";
+import { retryDelayMs } from "../../base/retry.ts";
+import type { LeaseMessage } from "../../wire/generated/messages.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import { Congestion } from "./congestion.ts";
+import { WorkLink, type WorkLinkParts } from "./work-link.ts";
 
 export interface WorkLinksParts extends WorkLinkParts {
   readonly topic: string;

@@ -1,19 +1,19 @@
-import { QuireError } from "../../base/errors.js";
-import type { Filter } from "../../base/filters/filter.js";
-import { limits, queueLimits } from "../../base/limits.js";
-import { checkQueueGroupName } from "../../base/names.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Filter } from "../../base/filters/filter.ts";
+import { limits, queueLimits } from "../../base/limits.ts";
+import { checkQueueGroupName } from "../../base/names.ts";
 import {
   asOptions,
   type NamedQueueSetting,
   optionIn,
   QUEUE_OPTION_NAMES,
   queueSettingRows,
-} from "../../base/queues/queue-setting-rows.js";
-import type { QueueSettings } from "../../base/queues/queue-settings.js";
-import { isNumeric } from "../../base/settings/setting-row.js";
-import { checkFilter } from "../options/filter-option.js";
-import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
-import type { Job } from "./job.js";
+} from "../../base/queues/queue-setting-rows.ts";
+import type { QueueSettings } from "../../base/queues/queue-settings.ts";
+import { isNumeric } from "../../base/settings/setting-row.ts";
+import { checkFilter } from "../options/filter-option.ts";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.ts";
+import type { Job } from "./job.ts";
 
 /**
  * The settings of a queue group. They are stored in the cluster, and apply to all of its workers. Settings that are

@@ -1,26 +1,26 @@
 import { types } from "node:util";
-import { QuireError } from "../../base/errors.js";
-import { features } from "../../base/feature-level.js";
-import type { Timer } from "../../base/ports.js";
-import { requireFeature } from "../../base/refusals.js";
-import { abortable } from "../../base/waiting.js";
-import { closedError } from "../connection/connections.js";
-import type { MemberHandles } from "../consume/member-handles.js";
-import { checkedJobs } from "../schema/checked-reading.js";
-import { schemaOf } from "../schema/topic-schema.js";
-import type { Serializer } from "../shared/serializers.js";
-import type { Tracing } from "../tracing/tracing.js";
-import type { TransactionRunner } from "../transaction/transaction-runner.js";
-import type { BatchHandler } from "./batch-call.js";
-import type { BatchShape } from "./batch-options.js";
-import { BatchSlots } from "./batch-slots.js";
-import { configureQueue } from "./configure-queue.js";
-import { Isolation } from "./isolation.js";
-import type { Job, JobHandler } from "./job.js";
-import { TICK_MS } from "./job-window.js";
-import { warnOnceOfReturned } from "./returned-failures.js";
-import { type ResolvedWorkOptions, rethrowWithOptionName } from "./work-options.js";
-import { Worker, type WorkerParts } from "./worker.js";
+import { QuireError } from "../../base/errors.ts";
+import { features } from "../../base/feature-level.ts";
+import type { Timer } from "../../base/ports.ts";
+import { requireFeature } from "../../base/refusals.ts";
+import { abortable } from "../../base/waiting.ts";
+import { closedError } from "../connection/connections.ts";
+import type { MemberHandles } from "../consume/member-handles.ts";
+import { checkedJobs } from "../schema/checked-reading.ts";
+import { schemaOf } from "../schema/topic-schema.ts";
+import type { Serializer } from "../shared/serializers.ts";
+import type { Tracing } from "../tracing/tracing.ts";
+import type { TransactionRunner } from "../transaction/transaction-runner.ts";
+import type { BatchHandler } from "./batch-call.ts";
+import type { BatchShape } from "./batch-options.ts";
+import { BatchSlots } from "./batch-slots.ts";
+import { configureQueue } from "./configure-queue.ts";
+import { Isolation } from "./isolation.ts";
+import type { Job, JobHandler } from "./job.ts";
+import { TICK_MS } from "./job-window.ts";
+import { warnOnceOfReturned } from "./returned-failures.ts";
+import { type ResolvedWorkOptions, rethrowWithOptionName } from "./work-options.ts";
+import { Worker, type WorkerParts } from "./worker.ts";
 
 export interface WorkersParts
   extends Pick<WorkerParts, "options" | "ports" | "metadata" | "connections" | "committer"> {

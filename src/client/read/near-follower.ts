@@ -1,6 +1,6 @@
-import { FollowerPause } from "../../base/follower-pause.js";
-import type { PartitionSubscription, PartitionSubscriptionParts } from "./partition-subscription.js";
-import type { SubscribeConnection } from "./subscribe-connection.js";
+import { FollowerPause } from "../../base/follower-pause.ts";
+import type { PartitionSubscription, PartitionSubscriptionParts } from "./partition-subscription.ts";
+import type { SubscribeConnection } from "./subscribe-connection.ts";
 
 /** The interval at which `needsLeader` is asked again. */
 const RECHECK_MS = 500;

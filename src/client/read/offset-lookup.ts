@@ -1,16 +1,16 @@
-import { QuireError } from "../../base/errors.js";
-import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
-import { growthInProgress } from "../../base/topics/growth.js";
-import { pause } from "../../base/waiting.js";
-import type { PositionMessage } from "../../wire/messages/messages.js";
-import { fetchService } from "../../wire/services.js";
-import { fromStatus } from "../../wire/status.js";
-import type { CallLimits } from "../connection/calls.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import { type ReadOptions, startTimeOf } from "./read-options.js";
-import { atOffset, earliest, latest } from "./topic-position.js";
+import { QuireError } from "../../base/errors.ts";
+import { mayRetryRead, retryDelayMs } from "../../base/retry.ts";
+import { growthInProgress } from "../../base/topics/growth.ts";
+import { pause } from "../../base/waiting.ts";
+import type { PositionMessage } from "../../wire/messages/messages.ts";
+import { fetchService } from "../../wire/services.ts";
+import { fromStatus } from "../../wire/status.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import { type ReadOptions, startTimeOf } from "./read-options.ts";
+import { atOffset, earliest, latest } from "./topic-position.ts";
 
 /** The maximum number of queries that a broker accepts in one request. */
 const QUERIES_PER_REQUEST = 1_000;

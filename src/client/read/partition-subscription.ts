@@ -1,9 +1,9 @@
-import { QuireError } from "../../base/errors.js";
-import type { Filter } from "../../base/filters/filter.js";
-import { limits } from "../../base/limits.js";
-import { filterIgnored } from "../../base/refusals.js";
-import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
-import { readBatch } from "../../wire/codecs/batch-codec.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Filter } from "../../base/filters/filter.ts";
+import { limits } from "../../base/limits.ts";
+import { filterIgnored } from "../../base/refusals.ts";
+import { mayRetryRead, retryDelayMs } from "../../base/retry.ts";
+import { readBatch } from "../../wire/codecs/batch-codec.ts";
 import type {
   PartitionLeaderMessage,
   PositionMessage,
@@ -11,17 +11,17 @@ import type {
   SubscribeBatches,
   SubscribeEnd,
   SubscribeStarted,
-} from "../../wire/messages/messages.js";
-import { ProtoReader } from "../../wire/protobuf/proto-reader.js";
-import { fromStatus } from "../../wire/status.js";
-import { type Metadata, topicReplaced } from "../connection/metadata.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import { ConditionTimer } from "../shared/condition-timer.js";
-import { NearFollower } from "./near-follower.js";
-import type { ReadOptions } from "./read-options.js";
-import type { SubscribeConnection } from "./subscribe-connection.js";
-import { atOffset, earliest, latest } from "./topic-position.js";
+} from "../../wire/messages/messages.ts";
+import { ProtoReader } from "../../wire/protobuf/proto-reader.ts";
+import { fromStatus } from "../../wire/status.ts";
+import { type Metadata, topicReplaced } from "../connection/metadata.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import { ConditionTimer } from "../shared/condition-timer.ts";
+import { NearFollower } from "./near-follower.ts";
+import type { ReadOptions } from "./read-options.ts";
+import type { SubscribeConnection } from "./subscribe-connection.ts";
+import { atOffset, earliest, latest } from "./topic-position.ts";
 
 /** A received batch of a partition, and the range of offsets to read in it. */
 export interface FetchedBatch {

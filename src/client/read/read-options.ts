@@ -1,8 +1,8 @@
-import type { Filter } from "../../base/filters/filter.js";
-import { partitionNotFound } from "../../base/refusals.js";
-import { shown } from "../../base/shown.js";
-import type { CallLimits } from "../connection/calls.js";
-import { checkNames, refuse } from "../options/option-checks.js";
+import type { Filter } from "../../base/filters/filter.ts";
+import { partitionNotFound } from "../../base/refusals.ts";
+import { shown } from "../../base/shown.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import { checkNames, refuse } from "../options/option-checks.ts";
 
 /** Offsets by partition number. */
 export type Offsets = Readonly<Record<number, number>>;

@@ -1,17 +1,17 @@
-import { Fifo } from "../../base/algorithms/fifo.js";
-import type { QuireError } from "../../base/errors.js";
-import type { Timer } from "../../base/ports.js";
-import { HeldChildren } from "../../base/topics/held-children.js";
-import type { PositionMessage } from "../../wire/messages/messages.js";
-import { isRefusal } from "../access/refusal.js";
-import type { Connections } from "../connection/connections.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import { type FetchedBatch, PartitionSubscription, type PartitionSubscriptionParts } from "./partition-subscription.js";
-import type { ReadOptions } from "./read-options.js";
-import { SubscribeConnection } from "./subscribe-connection.js";
-import { earliest } from "./topic-position.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import type { QuireError } from "../../base/errors.ts";
+import type { Timer } from "../../base/ports.ts";
+import { HeldChildren } from "../../base/topics/held-children.ts";
+import type { PositionMessage } from "../../wire/messages/messages.ts";
+import { isRefusal } from "../access/refusal.ts";
+import type { Connections } from "../connection/connections.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import { type FetchedBatch, PartitionSubscription, type PartitionSubscriptionParts } from "./partition-subscription.ts";
+import type { ReadOptions } from "./read-options.ts";
+import { SubscribeConnection } from "./subscribe-connection.ts";
+import { earliest } from "./topic-position.ts";
 
 export interface ReadPlan
   extends Pick<PartitionSubscriptionParts, "bytesMaxOf" | "filter" | "isInGroup" | "needsLeader"> {

@@ -1,23 +1,23 @@
-import { QuireError } from "../../base/errors.js";
-import type { Filter } from "../../base/filters/filter.js";
-import { onAbort } from "../../base/on-abort.js";
-import { abortable, withAnySignal } from "../../base/waiting.js";
-import { BodyDecompressor } from "../compression/body-decompressor.js";
-import type { CallLimits } from "../connection/calls.js";
-import type { Connections } from "../connection/connections.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { TopicRoute } from "../connection/metadata-cache.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import { checkFilter } from "../options/filter-option.js";
-import { checkedBatches } from "../schema/checked-reading.js";
-import { schemaOf, type TopicSchema } from "../schema/topic-schema.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import type { Serializer } from "../shared/serializers.js";
-import { OffsetLookup } from "./offset-lookup.js";
-import { checkReadOptions, isUncommitted, partitionsToRead, type ReadOptions, startTimeOf } from "./read-options.js";
-import { type ReadPlan, ReadSession } from "./read-session.js";
-import { ReceivedBatch, type ReceivedRecord } from "./received-record.js";
-import { StartTimeFilter } from "./start-time-filter.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Filter } from "../../base/filters/filter.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import { abortable, withAnySignal } from "../../base/waiting.ts";
+import { BodyDecompressor } from "../compression/body-decompressor.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import type { Connections } from "../connection/connections.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import type { TopicRoute } from "../connection/metadata-cache.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import { checkFilter } from "../options/filter-option.ts";
+import { checkedBatches } from "../schema/checked-reading.ts";
+import { schemaOf, type TopicSchema } from "../schema/topic-schema.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import type { Serializer } from "../shared/serializers.ts";
+import { OffsetLookup } from "./offset-lookup.ts";
+import { checkReadOptions, isUncommitted, partitionsToRead, type ReadOptions, startTimeOf } from "./read-options.ts";
+import { type ReadPlan, ReadSession } from "./read-session.ts";
+import { ReceivedBatch, type ReceivedRecord } from "./received-record.ts";
+import { StartTimeFilter } from "./start-time-filter.ts";
 
 /** @internal */
 export interface ReaderParts<Value> {

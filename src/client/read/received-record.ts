@@ -1,10 +1,10 @@
-import { QuireError } from "../../base/errors.js";
-import { KIB } from "../../base/limits.js";
-import { ownCopy } from "../../base/own-buffer.js";
-import { RecordsCursor } from "../../wire/codecs/records-codec.js";
-import type { RecordBatch } from "../../wire/messages/messages.js";
-import type { BatchBody } from "../compression/body-decompressor.js";
-import type { Serializer } from "../shared/serializers.js";
+import { QuireError } from "../../base/errors.ts";
+import { KIB } from "../../base/limits.ts";
+import { ownCopy } from "../../base/own-buffer.ts";
+import { RecordsCursor } from "../../wire/codecs/records-codec.ts";
+import type { RecordBatch } from "../../wire/messages/messages.ts";
+import type { BatchBody } from "../compression/body-decompressor.ts";
+import type { Serializer } from "../shared/serializers.ts";
 
 export interface RecordHeader {
   readonly key: string;

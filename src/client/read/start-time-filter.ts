@@ -1,7 +1,7 @@
-import { RecordsCursor } from "../../wire/codecs/records-codec.js";
-import type { RecordBatch } from "../../wire/messages/messages.js";
-import type { BatchBody } from "../compression/body-decompressor.js";
-import type { FetchedBatch } from "./partition-subscription.js";
+import { RecordsCursor } from "../../wire/codecs/records-codec.ts";
+import type { RecordBatch } from "../../wire/messages/messages.ts";
+import type { BatchBody } from "../compression/body-decompressor.ts";
+import type { FetchedBatch } from "./partition-subscription.ts";
 
 /**
  * Skips the records before the start time of a reader. In each partition, reading begins at the first record with a

@@ -1,7 +1,7 @@
 import type * as grpc from "@grpc/grpc-js";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { retryDelayMs } from "../../base/retry.js";
-import { openBidi } from "../../wire/call.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { retryDelayMs } from "../../base/retry.ts";
+import { openBidi } from "../../wire/call.ts";
 import type {
   Init,
   SubscribeAdd,
@@ -10,13 +10,13 @@ import type {
   SubscribeRequest,
   SubscribeResponse,
   SubscribeStarted,
-} from "../../wire/messages/messages.js";
-import { fetchService } from "../../wire/services.js";
-import { fromGrpcError } from "../../wire/status.js";
-import { KAFKA_COMPRESSIONS } from "../compression/body-decompressor.js";
-import type { Connections } from "../connection/connections.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ClientPorts } from "../shared/client-ports.js";
+} from "../../wire/messages/messages.ts";
+import { fetchService } from "../../wire/services.ts";
+import { fromGrpcError } from "../../wire/status.ts";
+import { KAFKA_COMPRESSIONS } from "../compression/body-decompressor.ts";
+import type { Connections } from "../connection/connections.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
 
 /**
  * The broker gets new credit in portions of at least this fraction of `readAheadBytes`. New credit after every batch

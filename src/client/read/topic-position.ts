@@ -1,6 +1,6 @@
-import { shown } from "../../base/shown.js";
-import { NamedPosition, type PositionMessage } from "../../wire/messages/messages.js";
-import { refuse } from "../options/option-checks.js";
+import { shown } from "../../base/shown.ts";
+import { NamedPosition, type PositionMessage } from "../../wire/messages/messages.ts";
+import { refuse } from "../options/option-checks.ts";
 
 /**
  * A position in each partition of a topic: the first record that is kept, the end, or the first batch with a record at

@@ -1,8 +1,8 @@
-import { QuireError } from "../../base/errors.js";
-import { KIB } from "../../base/limits.js";
-import { abridged } from "../../base/shown.js";
-import { checkNames, refuse } from "../options/option-checks.js";
-import { jsonText } from "../shared/json-text.js";
+import { QuireError } from "../../base/errors.ts";
+import { KIB } from "../../base/limits.ts";
+import { abridged } from "../../base/shown.ts";
+import { checkNames, refuse } from "../options/option-checks.ts";
+import { jsonText } from "../shared/json-text.ts";
 import {
   COMPATIBILITIES,
   type Compatibility,
@@ -11,7 +11,7 @@ import {
   type Roles,
   type SchemaSource,
   type StoredSchema,
-} from "./schema-description.js";
+} from "./schema-description.ts";
 
 /** With every character escaped, a definition still fits into a record. */
 const DEFINITION_BYTES_MAX = 256 * KIB;
@@ -54,8 +54,8 @@ async function findings(writer: StoredSchema, reader: StoredSchema, roles: Roles
   if (writer.format !== reader.format)
     return [{ path: "$", reason: `${roles.writer} is ${writer.format}, and ${roles.reader} is ${reader.format}` }];
   if (writer.format === "protobuf")
-    return (await import("./protobuf-check.js")).protobufFindings(writer, reader, roles, roles.writer === OLD);
-  return (await import("./json-schema-check.js")).jsonSchemaFindings(writer.definition, reader.definition, roles);
+    return (await import("./protobuf-check.ts")).protobufFindings(writer, reader, roles, roles.writer === OLD);
+  return (await import("./json-schema-check.ts")).jsonSchemaFindings(writer.definition, reader.definition, roles);
 }
 
 /**
@@ -90,14 +90,14 @@ export async function toStored(source: SchemaSource, earlier: readonly StoredSch
     );
   if (source.format === "protobuf") {
     const former = earlier.findLast((version) => isSameText(version.definition, definition)) ?? earlier.at(-1);
-    const { fullName } = (await import("./protobuf-parser.js")).parseProtobuf(
+    const { fullName } = (await import("./protobuf-parser.ts")).parseProtobuf(
       definition,
       source.message,
       former?.message,
     );
     return { format, definition, message: fullName.slice(1) };
   }
-  (await import("./json-schema-parser.js")).parseJsonSchema(definition);
+  (await import("./json-schema-parser.ts")).parseJsonSchema(definition);
   return { format, definition };
 }
 

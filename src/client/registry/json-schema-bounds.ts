@@ -1,6 +1,6 @@
 /** Compares the limits of numbers, and of the sizes of strings, arrays and objects. */
-import { type Case, certain } from "./json-schema-cases.js";
-import type { SchemaNode } from "./json-schema-parser.js";
+import { type Case, certain } from "./json-schema-cases.ts";
+import type { SchemaNode } from "./json-schema-parser.ts";
 
 const SIZES: Partial<Record<Case["kind"], string>> = { string: "Length", array: "Items", object: "Properties" };
 

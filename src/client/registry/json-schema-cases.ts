@@ -2,7 +2,7 @@
  * Divides the values that JSON Schemas allow into cases of one kind each. The cases may include more values than the
  * schemas allow, and never fewer. A claim about all cases therefore holds for all valid values.
  */
-import { SchemaNode } from "./json-schema-parser.js";
+import { SchemaNode } from "./json-schema-parser.ts";
 
 /** @internal */
 export type Kind = "null" | "boolean" | "integer" | "fraction" | "string" | "array" | "object";

@@ -5,7 +5,7 @@
  * into cases, and its unknown keywords are dropped. Each keyword of the reader's must be proven, or be identical in the
  * writer's. A test compares the verdicts on random schemas with Ajv (`TEST_FUZZ_SEEDS=20` runs more).
  */
-import { sizeRange, unmetBounds } from "./json-schema-bounds.js";
+import { sizeRange, unmetBounds } from "./json-schema-bounds.ts";
 import {
   allowsKind,
   allowsValue,
@@ -19,9 +19,9 @@ import {
   propertyNodes,
   requiredNames,
   TooComplex,
-} from "./json-schema-cases.js";
-import { parseJsonSchema, type SchemaNode } from "./json-schema-parser.js";
-import type { Finding, Roles } from "./schema-description.js";
+} from "./json-schema-cases.ts";
+import { parseJsonSchema, type SchemaNode } from "./json-schema-parser.ts";
+import type { Finding, Roles } from "./schema-description.ts";
 
 const KIND_NAMES: Record<Kind, string> = {
   null: "null",

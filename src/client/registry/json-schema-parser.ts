@@ -1,7 +1,7 @@
 /** Reads a JSON Schema into a graph of constraints, without annotations and without the differences between drafts. */
 
-import { QuireError } from "../../base/errors.js";
-import { isJsonObject } from "../../base/is-json-object.js";
+import { QuireError } from "../../base/errors.ts";
+import { isJsonObject } from "../../base/is-json-object.ts";
 
 /** @internal */
 export class SchemaNode {

@@ -3,8 +3,8 @@
  * only if they move to another number.
  */
 import protobuf from "protobufjs";
-import { parseProtobuf } from "./protobuf-parser.js";
-import type { Finding, Roles, StoredSchema } from "./schema-description.js";
+import { parseProtobuf } from "./protobuf-parser.ts";
+import type { Finding, Roles, StoredSchema } from "./schema-description.ts";
 
 /**
  * The types that read every value of a type unchanged. Others with the same wire type, such as int32 for int64, would

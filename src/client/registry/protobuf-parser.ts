@@ -1,5 +1,5 @@
 import protobuf from "protobufjs";
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 import { api, descriptor, sourceContext, types } from "./google-files.js";
 
 /** The well-known files that `protobuf.common` lacks, with the files that they need. */

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
-import { QuireError } from "../../base/errors.js";
-import { checkSubjectName } from "../../base/names.js";
-import { SCHEMAS_TOPIC } from "../../base/topics/schemas-topic.js";
-import { pause, withAnySignal } from "../../base/waiting.js";
-import type { CallLimits } from "../connection/calls.js";
-import { checkNames, checkNumber } from "../options/option-checks.js";
-import type { Topic } from "../topic.js";
-import { checkCompatibilityName, compare, isSameText, toStored } from "./compatibility.js";
+import { QuireError } from "../../base/errors.ts";
+import { checkSubjectName } from "../../base/names.ts";
+import { SCHEMAS_TOPIC } from "../../base/topics/schemas-topic.ts";
+import { pause, withAnySignal } from "../../base/waiting.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import { checkNames, checkNumber } from "../options/option-checks.ts";
+import type { Topic } from "../topic.ts";
+import { checkCompatibilityName, compare, isSameText, toStored } from "./compatibility.ts";
 import type {
   Compatibility,
   CompatibilityReport,
@@ -14,9 +14,9 @@ import type {
   SchemaVersion,
   StoredSchema,
   SubjectDescription,
-} from "./schema-description.js";
-import type { RegisteredSchema, SchemasParts, SubjectReport } from "./schemas.js";
-import { applyChange, emptySubject, type Subject, type SubjectChange, toChange } from "./subject-log.js";
+} from "./schema-description.ts";
+import type { RegisteredSchema, SchemasParts, SubjectReport } from "./schemas.ts";
+import { applyChange, emptySubject, type Subject, type SubjectChange, toChange } from "./subject-log.ts";
 
 const VERSIONS_MAX = 1_000;
 const POSITIVE = { value: 1, min: 1, max: 2 ** 31 - 1 };

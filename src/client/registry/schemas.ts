@@ -1,14 +1,14 @@
-import type { CallLimits } from "../connection/calls.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import type { Topic } from "../topic.js";
+import type { CallLimits } from "../connection/calls.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import type { Topic } from "../topic.ts";
 import type {
   Compatibility,
   CompatibilityReport,
   SchemaSource,
   SchemaVersion,
   SubjectDescription,
-} from "./schema-description.js";
-import type { SchemaStore } from "./schema-store.js";
+} from "./schema-description.ts";
+import type { SchemaStore } from "./schema-store.ts";
 
 export interface SchemaChangeOptions extends CallLimits {
   /**
@@ -99,7 +99,7 @@ export class Schemas {
     otherNames: readonly string[],
     run: (store: SchemaStore) => Promise<Result>,
   ): Promise<Result> {
-    const { withStore } = await import("./schema-store.js");
+    const { withStore } = await import("./schema-store.ts");
     return await withStore(this.#parts, limits, otherNames, run);
   }
 }
@@ -115,6 +115,6 @@ export async function checkCompatibility(
   next: SchemaSource,
   compatibility: Compatibility = "backward",
 ): Promise<CompatibilityReport> {
-  const { compareSources } = await import("./compatibility.js");
+  const { compareSources } = await import("./compatibility.ts");
   return await compareSources(previous, next, compatibility);
 }

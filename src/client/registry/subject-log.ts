@@ -2,7 +2,7 @@
  * The records of the topic `quire.schemas`, and the rule by which their order decides. docs/reference/messaging.md
  * describes both for other languages.
  */
-import { COMPATIBILITIES, type Compatibility, type SchemaVersion, type StoredSchema } from "./schema-description.js";
+import { COMPATIBILITIES, type Compatibility, type SchemaVersion, type StoredSchema } from "./schema-description.ts";
 
 /** The value of a record. @internal */
 export interface SubjectChange {

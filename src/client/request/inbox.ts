@@ -1,12 +1,12 @@
-import { type QuireError, toQuireError } from "../../base/errors.js";
-import type { Timer } from "../../base/ports.js";
-import { closedError } from "../connection/connections.js";
-import type { Reader } from "../read/reader.js";
-import type { ReceivedRecord } from "../read/received-record.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import type { Topic } from "../topic.js";
-import { ensureReplyTopic, type ReplyContent, type ReplyTopic } from "./reply-topic.js";
-import { requestIdOf } from "./request-headers.js";
+import { type QuireError, toQuireError } from "../../base/errors.ts";
+import type { Timer } from "../../base/ports.ts";
+import { closedError } from "../connection/connections.ts";
+import type { Reader } from "../read/reader.ts";
+import type { ReceivedRecord } from "../read/received-record.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import type { Topic } from "../topic.ts";
+import { ensureReplyTopic, type ReplyContent, type ReplyTopic } from "./reply-topic.ts";
+import { requestIdOf } from "./request-headers.ts";
 
 export interface InboxParts {
   readonly requests: Pick<Topic<unknown>, "describe">;

@@ -1,8 +1,8 @@
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { REPLY_RETENTION_MS, REPLY_SUFFIX } from "../../base/topics/reply-topic.js";
-import type { Serializer } from "../shared/serializers.js";
-import type { Topic } from "../topic.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { REPLY_RETENTION_MS, REPLY_SUFFIX } from "../../base/topics/reply-topic.ts";
+import type { Serializer } from "../shared/serializers.ts";
+import type { Topic } from "../topic.ts";
 
 /** The value of a reply, as its serializer has written it. */
 export type ReplyContent = Uint8Array | string | undefined;

@@ -1,8 +1,8 @@
 /** The headers of requests and replies. docs/reference/messaging.md describes them for other languages. */
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { wholeCharacters } from "../../base/text/whole-characters.js";
-import type { RecordHeader } from "../read/received-record.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { wholeCharacters } from "../../base/text/whole-characters.ts";
+import type { RecordHeader } from "../read/received-record.ts";
 
 const ID = "quire-request-id";
 const PARTITION = "quire-reply-partition";

@@ -1,7 +1,7 @@
-import type { Headers, Key } from "../produce/send-options.js";
-import type { WorkOptions } from "../queue/work-options.js";
-import type { RecordHeader } from "../read/received-record.js";
-import type { Serializer } from "../shared/serializers.js";
+import type { Headers, Key } from "../produce/send-options.ts";
+import type { WorkOptions } from "../queue/work-options.ts";
+import type { RecordHeader } from "../read/received-record.ts";
+import type { Serializer } from "../shared/serializers.ts";
 
 export interface RequestOptions<Reply = unknown> {
   /**

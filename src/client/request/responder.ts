@@ -1,13 +1,13 @@
-import { QuireError, toQuireError } from "../../base/errors.js";
-import type { Clock, Logger } from "../../base/ports.js";
-import { checkNames, refuse } from "../options/option-checks.js";
-import type { Job } from "../queue/job.js";
-import type { WorkOptions } from "../queue/work-options.js";
-import { calendarOf } from "../shared/calendar-of.js";
-import { json, type Serializer } from "../shared/serializers.js";
-import type { ReplyContent, ReplyTopic } from "./reply-topic.js";
-import { errorHeaders, type ReplyAddress, replyAddressOf, replyHeaders, type TextHeader } from "./request-headers.js";
-import type { RequestContext, RequestHandler, RespondOptions } from "./request-options.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import type { Clock, Logger } from "../../base/ports.ts";
+import { checkNames, refuse } from "../options/option-checks.ts";
+import type { Job } from "../queue/job.ts";
+import type { WorkOptions } from "../queue/work-options.ts";
+import { calendarOf } from "../shared/calendar-of.ts";
+import { json, type Serializer } from "../shared/serializers.ts";
+import type { ReplyContent, ReplyTopic } from "./reply-topic.ts";
+import { errorHeaders, type ReplyAddress, replyAddressOf, replyHeaders, type TextHeader } from "./request-headers.ts";
+import type { RequestContext, RequestHandler, RespondOptions } from "./request-options.ts";
 
 export interface ResponderParts<Value, Reply> {
   readonly replies: ReplyTopic;

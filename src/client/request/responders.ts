@@ -1,8 +1,8 @@
-import type { Clock, Timer } from "../../base/ports.js";
-import { checkNumber } from "../options/option-checks.js";
-import type { Job } from "../queue/job.js";
-import { CLOSE_MS, type Worker } from "../queue/worker.js";
-import { calendarOf } from "../shared/calendar-of.js";
+import type { Clock, Timer } from "../../base/ports.ts";
+import { checkNumber } from "../options/option-checks.ts";
+import type { Job } from "../queue/job.ts";
+import { CLOSE_MS, type Worker } from "../queue/worker.ts";
+import { calendarOf } from "../shared/calendar-of.ts";
 
 type Respond<Value> = (value: Value, job: Job<Value>) => Promise<void>;
 

@@ -1,13 +1,13 @@
 /** Puts the schema of a topic between its records and the program. */
-import { type QuireError, toQuireError } from "../../base/errors.js";
-import type { Logger } from "../../base/ports.js";
-import { abortable } from "../../base/waiting.js";
-import type { Handler } from "../handlers/handler.js";
-import type { Job, JobResult } from "../queue/job.js";
-import type { ResolvedWorkOptions } from "../queue/work-options.js";
-import type { ReceivedBatch, ReceivedRecord } from "../read/received-record.js";
-import { warnVisibly } from "../shared/warn-visibly.js";
-import type { TopicSchema, Verdict } from "./topic-schema.js";
+import { type QuireError, toQuireError } from "../../base/errors.ts";
+import type { Logger } from "../../base/ports.ts";
+import { abortable } from "../../base/waiting.ts";
+import type { Handler } from "../handlers/handler.ts";
+import type { Job, JobResult } from "../queue/job.ts";
+import type { ResolvedWorkOptions } from "../queue/work-options.ts";
+import type { ReceivedBatch, ReceivedRecord } from "../read/received-record.ts";
+import { warnVisibly } from "../shared/warn-visibly.ts";
+import type { TopicSchema, Verdict } from "./topic-schema.ts";
 
 /** The result of a job of a newer version, which another worker may understand. */
 const LEFT_FOR_NEWER: JobResult = { outcome: "release", delayMs: 5_000 };

@@ -1,7 +1,7 @@
-import { QuireError } from "../../base/errors.js";
-import { messageOf } from "../handlers/handler.js";
-import type { RecordPlace } from "../read/received-record.js";
-import type { ValidationIssue } from "./standard-schema.js";
+import { QuireError } from "../../base/errors.ts";
+import { messageOf } from "../handlers/handler.ts";
+import type { RecordPlace } from "../read/received-record.ts";
+import type { ValidationIssue } from "./standard-schema.ts";
 
 /** Why a value is invalid: the issues of the validator, or the error of a step before it. */
 export type Problem =

@@ -1,8 +1,8 @@
-import { checkTopicName } from "../../base/names.js";
-import { checkNotCompanion } from "../../base/topics/companion-topic.js";
-import { checkNames, checkNumber, type NumberOption, refuse } from "../options/option-checks.js";
-import type { Serializer } from "../shared/serializers.js";
-import type { StandardSchema } from "./standard-schema.js";
+import { checkTopicName } from "../../base/names.ts";
+import { checkNotCompanion } from "../../base/topics/companion-topic.ts";
+import { checkNames, checkNumber, type NumberOption, refuse } from "../options/option-checks.ts";
+import type { Serializer } from "../shared/serializers.ts";
+import type { StandardSchema } from "./standard-schema.ts";
 
 /**
  * What happens to a record that is read and does not fit the schema.

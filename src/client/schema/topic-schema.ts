@@ -1,14 +1,14 @@
-import type { QuireError } from "../../base/errors.js";
-import type { Logger } from "../../base/ports.js";
-import { sendDeadLetter } from "../handlers/dead-letters.js";
-import { isThenable } from "../handlers/handler.js";
-import type { ReceivedRecord } from "../read/received-record.js";
-import { json, type Serializer } from "../shared/serializers.js";
-import type { Topic } from "../topic.js";
-import type { Transaction } from "../transaction/transaction.js";
-import { invalidRecord, invalidValue, type Problem, tooNew } from "./schema-errors.js";
-import { checkSchemaOptions, type OnInvalid, type SchemaTopicOptions } from "./schema-options.js";
-import type { Validation } from "./standard-schema.js";
+import type { QuireError } from "../../base/errors.ts";
+import type { Logger } from "../../base/ports.ts";
+import { sendDeadLetter } from "../handlers/dead-letters.ts";
+import { isThenable } from "../handlers/handler.ts";
+import type { ReceivedRecord } from "../read/received-record.ts";
+import { json, type Serializer } from "../shared/serializers.ts";
+import type { Topic } from "../topic.ts";
+import type { Transaction } from "../transaction/transaction.ts";
+import { invalidRecord, invalidValue, type Problem, tooNew } from "./schema-errors.ts";
+import { checkSchemaOptions, type OnInvalid, type SchemaTopicOptions } from "./schema-options.ts";
+import type { Validation } from "./standard-schema.ts";
 
 export const VERSION_HEADER = "quire-schema-version";
 const VERSION_TEXT = /^[1-9]\d{0,8}$/;

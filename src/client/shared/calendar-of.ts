@@ -1,4 +1,4 @@
-import type { Clock } from "../../base/ports.js";
+import type { Clock } from "../../base/ports.ts";
 
 /**
  * Returns the timers for waits on a user's code, and for delays that it has chosen. In a test cluster, they must not

@@ -1,7 +1,7 @@
-import type { Clock, Random } from "../../base/ports.js";
-import type { Dial } from "../../wire/transport.js";
-import type { StartMemberHost } from "../consume/member-messages.js";
-import type { Isolation } from "../queue/isolation.js";
+import type { Clock, Random } from "../../base/ports.ts";
+import type { Dial } from "../../wire/transport.ts";
+import type { StartMemberHost } from "../consume/member-messages.ts";
+import type { Isolation } from "../queue/isolation.ts";
 
 /**
  * The ports through which the client uses time, randomness, the network, its process and threads. The simulation

@@ -1,4 +1,4 @@
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 
 /**
  * What `JSON.stringify` reports in V8, and the problem with its remedy. The depth that it manages depends on the stack,

@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
-import { QuireError } from "../../base/errors.js";
-import { jsonText } from "./json-text.js";
+import { QuireError } from "../../base/errors.ts";
+import { jsonText } from "./json-text.ts";
 
 /** Converts the values of a topic to bytes and back. */
 export interface Serializer<Value> {

@@ -1,5 +1,5 @@
-import type { QuireError } from "../../base/errors.js";
-import { type Logger, silentLogger } from "../../base/ports.js";
+import type { QuireError } from "../../base/errors.ts";
+import { type Logger, silentLogger } from "../../base/ports.ts";
 
 /**
  * Reports a problem of a group that lasts until a person acts. No promise rejects in this case, so a client without a

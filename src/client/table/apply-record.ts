@@ -1,12 +1,12 @@
 import { isUtf8 } from "node:buffer";
-import { QuireError } from "../../base/errors.js";
-import { ownCopy } from "../../base/own-buffer.js";
-import type { Relative } from "../../base/topics/growth.js";
-import { type ReceivedRecord, unreadableValue } from "../read/received-record.js";
-import { schemaOf, type TopicSchema } from "../schema/topic-schema.js";
-import { json, type Serializer, text } from "../shared/serializers.js";
-import type { PartitionProgress } from "./partition-progress.js";
-import { isBeforeFence, type Row, type TableRows } from "./table-rows.js";
+import { QuireError } from "../../base/errors.ts";
+import { ownCopy } from "../../base/own-buffer.ts";
+import type { Relative } from "../../base/topics/growth.ts";
+import { type ReceivedRecord, unreadableValue } from "../read/received-record.ts";
+import { schemaOf, type TopicSchema } from "../schema/topic-schema.ts";
+import { json, type Serializer, text } from "../shared/serializers.ts";
+import type { PartitionProgress } from "./partition-progress.ts";
+import { isBeforeFence, type Row, type TableRows } from "./table-rows.ts";
 
 /** @internal */
 export interface RecordTarget<Value> {

@@ -1,16 +1,16 @@
-import { QuireError } from "../../base/errors.js";
-import { onAbort } from "../../base/on-abort.js";
-import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
-import { tombstoneRetentionOf } from "../../base/topics/cleanup.js";
-import { abortable, pause } from "../../base/waiting.js";
-import type { Admin } from "../admin/admin.js";
-import type { CallLimits } from "../connection/calls.js";
-import type { OffsetLookup } from "../read/offset-lookup.js";
-import type { ReaderParts } from "../read/reader.js";
-import { latest } from "../read/topic-position.js";
-import type { Moment, PartitionProgress } from "./partition-progress.js";
-import type { TableFeed } from "./table-feed.js";
-import type { TableRows } from "./table-rows.js";
+import { QuireError } from "../../base/errors.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import { mayRetryRead, retryDelayMs } from "../../base/retry.ts";
+import { tombstoneRetentionOf } from "../../base/topics/cleanup.ts";
+import { abortable, pause } from "../../base/waiting.ts";
+import type { Admin } from "../admin/admin.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import type { OffsetLookup } from "../read/offset-lookup.ts";
+import type { ReaderParts } from "../read/reader.ts";
+import { latest } from "../read/topic-position.ts";
+import type { Moment, PartitionProgress } from "./partition-progress.ts";
+import type { TableFeed } from "./table-feed.ts";
+import type { TableRows } from "./table-rows.ts";
 
 /** @internal */
 export interface CatchUpParts<Value> extends ReaderParts<Value> {

@@ -1,14 +1,14 @@
-import { onAbort } from "../../base/on-abort.js";
-import { ancestorsOf, descendantsOf, type GrownTopic, type Relative } from "../../base/topics/growth.js";
-import { BodyDecompressor } from "../compression/body-decompressor.js";
-import type { FetchedBatch } from "../read/partition-subscription.js";
-import { type ReadPlan, ReadSession } from "../read/read-session.js";
-import type { ReaderParts } from "../read/reader.js";
-import { ReceivedBatch, type ReceivedRecord } from "../read/received-record.js";
-import { earliest } from "../read/topic-position.js";
-import { schemaOf } from "../schema/topic-schema.js";
-import { applyRecord, checkRecords, type RecordTarget } from "./apply-record.js";
-import { type Moment, PartitionProgress } from "./partition-progress.js";
+import { onAbort } from "../../base/on-abort.ts";
+import { ancestorsOf, descendantsOf, type GrownTopic, type Relative } from "../../base/topics/growth.ts";
+import { BodyDecompressor } from "../compression/body-decompressor.ts";
+import type { FetchedBatch } from "../read/partition-subscription.ts";
+import { type ReadPlan, ReadSession } from "../read/read-session.ts";
+import type { ReaderParts } from "../read/reader.ts";
+import { ReceivedBatch, type ReceivedRecord } from "../read/received-record.ts";
+import { earliest } from "../read/topic-position.ts";
+import { schemaOf } from "../schema/topic-schema.ts";
+import { applyRecord, checkRecords, type RecordTarget } from "./apply-record.ts";
+import { type Moment, PartitionProgress } from "./partition-progress.ts";
 
 /** Reads all partitions of a topic into the rows of a table, until `stop` is aborted. @internal */
 export class TableFeed<Value> {

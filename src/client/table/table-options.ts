@@ -1,7 +1,7 @@
-import type { QuireError } from "../../base/errors.js";
-import { MIB } from "../../base/limits.js";
-import { checkNames, checkNumber, type NumberOption, refuse } from "../options/option-checks.js";
-import type { ReceivedRecord } from "../read/received-record.js";
+import type { QuireError } from "../../base/errors.ts";
+import { MIB } from "../../base/limits.ts";
+import { checkNames, checkNumber, type NumberOption, refuse } from "../options/option-checks.ts";
+import type { ReceivedRecord } from "../read/received-record.ts";
 
 export interface TableOptions {
   /**

@@ -1,5 +1,5 @@
-import { QuireError } from "../../base/errors.js";
-import type { Relative } from "../../base/topics/growth.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Relative } from "../../base/topics/growth.ts";
 
 /** A change to a table. `previous` is undefined if the key is new. */
 export type TableChange<Value> =

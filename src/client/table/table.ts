@@ -1,12 +1,12 @@
-import { QuireError } from "../../base/errors.js";
-import { onAbort } from "../../base/on-abort.js";
-import type { CallLimits } from "../connection/calls.js";
-import { checkNames } from "../options/option-checks.js";
-import type { Headers, SendOptions, SendResult, TombstoneOptions } from "../produce/send-options.js";
-import { CatchUp, type CatchUpParts } from "./catch-up.js";
-import { TableFeed } from "./table-feed.js";
-import { checkTimeout, resolveTableOptions, type TableOptions } from "./table-options.js";
-import { isBeforeFence, type TableChange, type TableListener, TableRows } from "./table-rows.js";
+import { QuireError } from "../../base/errors.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import type { CallLimits } from "../connection/calls.ts";
+import { checkNames } from "../options/option-checks.ts";
+import type { Headers, SendOptions, SendResult, TombstoneOptions } from "../produce/send-options.ts";
+import { CatchUp, type CatchUpParts } from "./catch-up.ts";
+import { TableFeed } from "./table-feed.ts";
+import { checkTimeout, resolveTableOptions, type TableOptions } from "./table-options.ts";
+import { isBeforeFence, type TableChange, type TableListener, TableRows } from "./table-rows.ts";
 
 export interface TableWriteOptions {
   readonly headers?: Headers;

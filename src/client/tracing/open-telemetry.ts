@@ -10,10 +10,10 @@ import type {
   TextMapPropagator,
   TracerProvider,
 } from "@opentelemetry/api";
-import { QuireError } from "../../base/errors.js";
-import type { Logger } from "../../base/ports.js";
-import type { HeaderContent } from "../../wire/codecs/records-codec.js";
-import { ROOT_CONTEXT } from "./root-context.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Logger } from "../../base/ports.ts";
+import type { HeaderContent } from "../../wire/codecs/records-codec.ts";
+import { ROOT_CONTEXT } from "./root-context.ts";
 
 /** What an application has registered with OpenTelemetry. */
 interface Registry {

@@ -1,16 +1,16 @@
 /** The spans of the client. They follow the semantic conventions of OpenTelemetry for messaging, version 1.45. */
 import type { Attributes, Context, Link, SpanKind } from "@opentelemetry/api";
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import type { HeaderContent } from "../../wire/codecs/records-codec.js";
-import type { Dial } from "../../wire/transport.js";
-import { type Handler, isThenable } from "../handlers/handler.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { SendAllOptions, SendAllResult } from "../produce/send-all.js";
-import type { SendResult } from "../produce/send-options.js";
-import type { WriteRequest } from "../produce/topic-writer.js";
-import type { ReceivedRecord } from "../read/received-record.js";
-import { OpenTelemetry, type StartedSpan } from "./open-telemetry.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import type { HeaderContent } from "../../wire/codecs/records-codec.ts";
+import type { Dial } from "../../wire/transport.ts";
+import { type Handler, isThenable } from "../handlers/handler.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { SendAllOptions, SendAllResult } from "../produce/send-all.ts";
+import type { SendResult } from "../produce/send-options.ts";
+import type { WriteRequest } from "../produce/topic-writer.ts";
+import type { ReceivedRecord } from "../read/received-record.ts";
+import { OpenTelemetry, type StartedSpan } from "./open-telemetry.ts";
 
 const CLIENT: SpanKind = 2;
 const PRODUCER: SpanKind = 3;

@@ -1,10 +1,10 @@
-import { type QuireError, type Reason, toQuireError } from "../../base/errors.js";
-import { jobAlreadyExists } from "../../base/refusals.js";
-import type { CommitRequest, Fate } from "./commit-request.js";
-import { holdJobs, holdOffsets, type Refusal } from "./hold-progress.js";
-import type { RegisteredProducer, RegisteredProducers } from "./registered-producers.js";
-import type { StagedRecord } from "./staged-record.js";
-import { type PlacedRequests, type WriteFailure, type WriteParts, writeRecords } from "./write-records.js";
+import { type QuireError, type Reason, toQuireError } from "../../base/errors.ts";
+import { jobAlreadyExists } from "../../base/refusals.ts";
+import type { CommitRequest, Fate } from "./commit-request.ts";
+import { holdJobs, holdOffsets, type Refusal } from "./hold-progress.ts";
+import type { RegisteredProducer, RegisteredProducers } from "./registered-producers.ts";
+import type { StagedRecord } from "./staged-record.ts";
+import { type PlacedRequests, type WriteFailure, type WriteParts, writeRecords } from "./write-records.ts";
 
 export interface AttemptParts extends WriteParts {
   readonly producers: RegisteredProducers;

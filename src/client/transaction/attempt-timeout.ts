@@ -1,4 +1,4 @@
-import { MIB } from "../../base/limits.js";
+import { MIB } from "../../base/limits.ts";
 
 const TIMEOUT_MS_MIN = 1_000;
 const TIMEOUT_MS_MAX = 8_000;

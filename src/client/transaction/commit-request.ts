@@ -1,5 +1,5 @@
-import type { QuireError } from "../../base/errors.js";
-import type { StagedRecord } from "./staged-record.js";
+import type { QuireError } from "../../base/errors.ts";
+import type { StagedRecord } from "./staged-record.ts";
 
 /** The progress of a consumer in one partition. */
 export interface OffsetProgress {

@@ -1,17 +1,17 @@
 import type * as grpc from "@grpc/grpc-js";
-import { QuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { openBidi } from "../../wire/call.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { openBidi } from "../../wire/call.ts";
 import type {
   EndTransactionRequest,
   EndTransactionResponse,
   EndTransactionsRequest,
   EndTransactionsResponse,
-} from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { transactionService } from "../../wire/services.js";
-import { fromGrpcError, fromStatus } from "../../wire/status.js";
-import { type Connections, closedError } from "../connection/connections.js";
+} from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { transactionService } from "../../wire/services.ts";
+import { fromGrpcError, fromStatus } from "../../wire/status.ts";
+import { type Connections, closedError } from "../connection/connections.ts";
 
 interface Stream {
   readonly call: grpc.ClientDuplexStream<Init<EndTransactionsRequest>, EndTransactionsResponse>;

@@ -5,14 +5,14 @@ import {
   flowLimits,
   ON_FAILURE,
   type OnChildFailure,
-} from "../../base/queues/flow-link.js";
-import { NO_JOB_OPTIONS } from "../../base/queues/job-options.js";
-import { shown } from "../../base/shown.js";
-import { checkNames, refuse } from "../options/option-checks.js";
-import { JOB_NAMES } from "../produce/send-job-options.js";
-import type { SendOptions, SendResult } from "../produce/send-options.js";
-import type { Topic } from "../topic.js";
-import type { StagedRecord } from "./staged-record.js";
+} from "../../base/queues/flow-link.ts";
+import { NO_JOB_OPTIONS } from "../../base/queues/job-options.ts";
+import { shown } from "../../base/shown.ts";
+import { checkNames, refuse } from "../options/option-checks.ts";
+import { JOB_NAMES } from "../produce/send-job-options.ts";
+import type { SendOptions, SendResult } from "../produce/send-options.ts";
+import type { Topic } from "../topic.ts";
+import type { StagedRecord } from "./staged-record.ts";
 
 /** A job, and the jobs for which it waits. */
 export interface Flow extends Omit<SendOptions, "signal" | "replace" | "debounceMs"> {

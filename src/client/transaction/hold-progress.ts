@@ -3,16 +3,16 @@
  * `participants`.
  */
 
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { queueLimits, transactionLimits } from "../../base/limits.js";
-import { resultLimits, takeMessage } from "../../base/queues/job-results.js";
-import type { ProgressMessage } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { transactionService } from "../../wire/services.js";
-import { fromStatus } from "../../wire/status.js";
-import type { Calls } from "../connection/calls.js";
-import type { CommitRequest, JobProgress, OffsetProgress } from "./commit-request.js";
-import type { RegisteredProducer } from "./registered-producers.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { queueLimits, transactionLimits } from "../../base/limits.ts";
+import { resultLimits, takeMessage } from "../../base/queues/job-results.ts";
+import type { ProgressMessage } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { transactionService } from "../../wire/services.ts";
+import { fromStatus } from "../../wire/status.ts";
+import type { Calls } from "../connection/calls.ts";
+import type { CommitRequest, JobProgress, OffsetProgress } from "./commit-request.ts";
+import type { RegisteredProducer } from "./registered-producers.ts";
 
 /** The first error, and the requests that have caused errors. */
 export interface Refusal {

@@ -1,17 +1,17 @@
-import { partitionOfKey } from "../../base/algorithms/murmur2.js";
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { transactionLimits } from "../../base/limits.js";
-import type { Random } from "../../base/ports.js";
-import { flowLimits } from "../../base/queues/flow-link.js";
-import { hasJobFeatures, type JobOptions } from "../../base/queues/job-options.js";
-import { featureRefusal, partitionNotFound, requireFeature } from "../../base/refusals.js";
-import { openPartitionsOf, routedByFor, routingKeyOf } from "../../base/topics/key-routing.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { TopicRoute } from "../connection/metadata-cache.js";
-import { recordBytesMaxOf, recordTooLarge } from "../produce/topic-writer.js";
-import type { CommitRequest } from "./commit-request.js";
-import type { StagedRecord } from "./staged-record.js";
+import { partitionOfKey } from "../../base/algorithms/murmur2.ts";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { transactionLimits } from "../../base/limits.ts";
+import type { Random } from "../../base/ports.ts";
+import { flowLimits } from "../../base/queues/flow-link.ts";
+import { hasJobFeatures, type JobOptions } from "../../base/queues/job-options.ts";
+import { featureRefusal, partitionNotFound, requireFeature } from "../../base/refusals.ts";
+import { openPartitionsOf, routedByFor, routingKeyOf } from "../../base/topics/key-routing.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import type { TopicRoute } from "../connection/metadata-cache.ts";
+import { recordBytesMaxOf, recordTooLarge } from "../produce/topic-writer.ts";
+import type { CommitRequest } from "./commit-request.ts";
+import type { StagedRecord } from "./staged-record.ts";
 
 /**
  * Chooses the partitions of the records in one attempt. The records of a topic without a key share a partition, which

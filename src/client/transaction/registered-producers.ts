@@ -1,16 +1,16 @@
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { limits, transactionLimits } from "../../base/limits.js";
-import { retryDelayMs } from "../../base/retry.js";
-import { pause } from "../../base/waiting.js";
-import { transactionService } from "../../wire/services.js";
-import { isRefusal } from "../access/refusal.js";
-import { othersInTurn } from "../connection/broker-waits.js";
-import type { Connections } from "../connection/connections.js";
-import type { Metadata } from "../connection/metadata.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import type { ProducerEpochs } from "../produce/sequence-counter.js";
-import type { ClientPorts } from "../shared/client-ports.js";
-import type { EndStreams } from "./end-streams.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { limits, transactionLimits } from "../../base/limits.ts";
+import { retryDelayMs } from "../../base/retry.ts";
+import { pause } from "../../base/waiting.ts";
+import { transactionService } from "../../wire/services.ts";
+import { isRefusal } from "../access/refusal.ts";
+import { othersInTurn } from "../connection/broker-waits.ts";
+import type { Connections } from "../connection/connections.ts";
+import type { Metadata } from "../connection/metadata.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import type { ProducerEpochs } from "../produce/sequence-counter.ts";
+import type { ClientPorts } from "../shared/client-ports.ts";
+import type { EndStreams } from "./end-streams.ts";
 
 /** A producer id for transactions, with which one transaction runs at a time. */
 export interface RegisteredProducer {

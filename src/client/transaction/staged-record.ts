@@ -1,10 +1,10 @@
-import { assert } from "../../base/assert.js";
-import type { Duplicate, JobOptions } from "../../base/queues/job-options.js";
-import type { Content, HeaderContent } from "../../wire/codecs/records-codec.js";
-import type { OutgoingRecord } from "../produce/outgoing-batch.js";
-import { recordSize } from "../produce/record-size.js";
-import type { WriteRequest } from "../produce/topic-writer.js";
-import { STAGING_BLOCK_BYTES, StagingBlock } from "./staging-block.js";
+import { assert } from "../../base/assert.ts";
+import type { Duplicate, JobOptions } from "../../base/queues/job-options.ts";
+import type { Content, HeaderContent } from "../../wire/codecs/records-codec.ts";
+import type { OutgoingRecord } from "../produce/outgoing-batch.ts";
+import { recordSize } from "../produce/record-size.ts";
+import type { WriteRequest } from "../produce/topic-writer.ts";
+import { STAGING_BLOCK_BYTES, StagingBlock } from "./staging-block.ts";
 
 /** A larger value gets memory of its own. */
 const SHARED_BYTES_MAX = STAGING_BLOCK_BYTES / 8;

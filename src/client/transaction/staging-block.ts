@@ -1,6 +1,6 @@
-import { assert } from "../../base/assert.js";
-import { KIB } from "../../base/limits.js";
-import { ownBuffer } from "../../base/own-buffer.js";
+import { assert } from "../../base/assert.ts";
+import { KIB } from "../../base/limits.ts";
+import { ownBuffer } from "../../base/own-buffer.ts";
 
 export const STAGING_BLOCK_BYTES = 64 * KIB;
 

@@ -1,18 +1,18 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import { QuireError } from "../../base/errors.js";
-import { transactionLimits } from "../../base/limits.js";
-import { onAbort } from "../../base/on-abort.js";
-import type { Clock } from "../../base/ports.js";
-import { closedError } from "../connection/connections.js";
-import { isThenable } from "../handlers/handler.js";
-import type { ClientOptions } from "../options/connect-options.js";
-import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
-import type { SendResult } from "../produce/send-options.js";
-import { sendResultOf } from "../produce/send-options.js";
-import { calendarOf } from "../shared/calendar-of.js";
-import type { Committer } from "./committer.js";
-import type { StagedRecord } from "./staged-record.js";
-import { Transaction, withValidations } from "./transaction.js";
+import { QuireError } from "../../base/errors.ts";
+import { transactionLimits } from "../../base/limits.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import type { Clock } from "../../base/ports.ts";
+import { closedError } from "../connection/connections.ts";
+import { isThenable } from "../handlers/handler.ts";
+import type { ClientOptions } from "../options/connect-options.ts";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.ts";
+import type { SendResult } from "../produce/send-options.ts";
+import { sendResultOf } from "../produce/send-options.ts";
+import { calendarOf } from "../shared/calendar-of.ts";
+import type { Committer } from "./committer.ts";
+import type { StagedRecord } from "./staged-record.ts";
+import { Transaction, withValidations } from "./transaction.ts";
 
 export interface TransactionOptions {
   /**

@@ -1,16 +1,16 @@
-import { QuireError } from "../../base/errors.js";
-import { limits, MIB } from "../../base/limits.js";
-import { shown } from "../../base/shown.js";
-import { isThenable } from "../handlers/handler.js";
-import { checkNames, refuse } from "../options/option-checks.js";
-import { recordSize } from "../produce/record-size.js";
-import { JOB_NAMES } from "../produce/send-job-options.js";
-import { type Key, type SendOptions, withTombstoneKey } from "../produce/send-options.js";
-import { recordTooLarge, type WriteRequest } from "../produce/topic-writer.js";
-import type { Topic } from "../topic.js";
-import type { OffsetProgress } from "./commit-request.js";
-import { type Flow, FlowPlan } from "./flow-plan.js";
-import { StagedRecord } from "./staged-record.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits, MIB } from "../../base/limits.ts";
+import { shown } from "../../base/shown.ts";
+import { isThenable } from "../handlers/handler.ts";
+import { checkNames, refuse } from "../options/option-checks.ts";
+import { recordSize } from "../produce/record-size.ts";
+import { JOB_NAMES } from "../produce/send-job-options.ts";
+import { type Key, type SendOptions, withTombstoneKey } from "../produce/send-options.ts";
+import { recordTooLarge, type WriteRequest } from "../produce/topic-writer.ts";
+import type { Topic } from "../topic.ts";
+import type { OffsetProgress } from "./commit-request.ts";
+import { type Flow, FlowPlan } from "./flow-plan.ts";
+import { StagedRecord } from "./staged-record.ts";
 
 /** The options of `Topic.send`, except those that a transaction cannot keep. */
 export type TransactionSendOptions = Omit<SendOptions, "signal">;

@@ -1,12 +1,12 @@
 /** The requests for users, tokens, rules and quotas. Names are in the body, because `..` is a valid one. */
-import { type AccessRule, OPERATIONS, RESOURCES } from "../../base/access/access.js";
-import { accessLimits } from "../../base/limits.js";
-import type { CreatedToken, Quire } from "../../client/index.js";
-import { HttpError } from "./api-error.js";
-import { type Fields, given } from "./fields.js";
-import { listRoute } from "./list-route.js";
-import type { ListedToken, ListedUser } from "./messages.js";
-import { changeRoute, type Route } from "./routes.js";
+import { type AccessRule, OPERATIONS, RESOURCES } from "../../base/access/access.ts";
+import { accessLimits } from "../../base/limits.ts";
+import type { CreatedToken, Quire } from "../../client/index.ts";
+import { HttpError } from "./api-error.ts";
+import { type Fields, given } from "./fields.ts";
+import { listRoute } from "./list-route.ts";
+import type { ListedToken, ListedUser } from "./messages.ts";
+import { changeRoute, type Route } from "./routes.ts";
 
 const QUOTA_LIMITS = [
   "bytesInPerSecond",

@@ -1,5 +1,5 @@
-import { QuireError } from "../../client/index.js";
-import type { ApiError } from "./messages.js";
+import { QuireError } from "../../client/index.ts";
+import type { ApiError } from "./messages.ts";
 
 /** The HTTP status for each gRPC status of a `QuireError`. */
 const HTTP_STATUS: Readonly<Record<QuireError["status"], number>> = {

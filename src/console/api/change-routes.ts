@@ -1,4 +1,4 @@
-import { TOPIC_SETTING_NAMES, topicSettingRows } from "../../base/topics/topic-settings.js";
+import { TOPIC_SETTING_NAMES, topicSettingRows } from "../../base/topics/topic-settings.ts";
 import type {
   CreateTopicOptions,
   Quire,
@@ -6,11 +6,11 @@ import type {
   ResetPartition,
   TopicSettings,
   UpdateTopicOptions,
-} from "../../client/index.js";
-import { Fields, given } from "./fields.js";
-import type { ResetAnswer } from "./messages.js";
-import { kafkaGroupOf } from "./read-routes.js";
-import { changeRoute, type Route } from "./routes.js";
+} from "../../client/index.ts";
+import { Fields, given } from "./fields.ts";
+import type { ResetAnswer } from "./messages.ts";
+import { kafkaGroupOf } from "./read-routes.ts";
+import { changeRoute, type Route } from "./routes.ts";
 
 const UPDATE_FIELDS = ["partitions", "replicas", "writeQuorum", "readQuorum", "settings"] as const;
 const CREATE_FIELDS = [...UPDATE_FIELDS, "name", "validateOnly", "ifNotExists"] as const;

@@ -1,7 +1,7 @@
-import { MIB } from "../../base/limits.js";
-import type { ConnectOptions } from "../../client/index.js";
-import type { ConsoleSecurity } from "../console-security.js";
-import type { Credentials } from "./login/credentials.js";
+import { MIB } from "../../base/limits.ts";
+import type { ConnectOptions } from "../../client/index.ts";
+import type { ConsoleSecurity } from "../console-security.ts";
+import type { Credentials } from "./login/credentials.ts";
 
 const CONNECT_TIMEOUT_MS = 5_000;
 /**

@@ -3,12 +3,12 @@
  *
  * Brokers do not know programs, so connections count as one if they agree in protocol, machine, user and client id.
  */
-import { hostNameOf } from "../../base/address.js";
-import { type ConnectionOrder, subscriptionContains } from "../../base/connections/connection-description.js";
-import { rankOf } from "../../base/connections/connection-query.js";
-import { connectionLimits } from "../../base/limits.js";
-import type { ConnectionDescription } from "../../client/index.js";
-import type { ClientIdentity, ClientRow } from "./messages.js";
+import { hostNameOf } from "../../base/address.ts";
+import { type ConnectionOrder, subscriptionContains } from "../../base/connections/connection-description.ts";
+import { rankOf } from "../../base/connections/connection-query.ts";
+import { connectionLimits } from "../../base/limits.ts";
+import type { ConnectionDescription } from "../../client/index.ts";
+import type { ClientIdentity, ClientRow } from "./messages.ts";
 
 export function identityOf({ id, protocol, address, user = "", clientId }: ConnectionDescription): ClientIdentity {
   // Without a client id, a connection of another protocol is usually a whole program, as in AMQP.

@@ -1,12 +1,12 @@
-import { CONNECTION_ORDERS } from "../../base/connections/connection-description.js";
-import { rankOf } from "../../base/connections/connection-query.js";
-import { limits, MIB } from "../../base/limits.js";
-import type { ConnectionPage, ListConnectionsOptions, Quire } from "../../client/index.js";
-import { clientRows, connectionContains, identityOf, keyOfClient } from "./client-rows.js";
-import { Fields } from "./fields.js";
-import type { ClientIdentity, ClientsAnswer, JoinedConnections } from "./messages.js";
-import { PAGE_FIELDS, pageOf } from "./read-routes.js";
-import { changeRoute, type Route, readRoute } from "./routes.js";
+import { CONNECTION_ORDERS } from "../../base/connections/connection-description.ts";
+import { rankOf } from "../../base/connections/connection-query.ts";
+import { limits, MIB } from "../../base/limits.ts";
+import type { ConnectionPage, ListConnectionsOptions, Quire } from "../../client/index.ts";
+import { clientRows, connectionContains, identityOf, keyOfClient } from "./client-rows.ts";
+import { Fields } from "./fields.ts";
+import type { ClientIdentity, ClientsAnswer, JoinedConnections } from "./messages.ts";
+import { PAGE_FIELDS, pageOf } from "./read-routes.ts";
+import { changeRoute, type Route, readRoute } from "./routes.ts";
 
 /**
  * The connections of clients are joined here, so a request reads at most this many pages. They fit into `JOINED_BYTES`,

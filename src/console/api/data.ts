@@ -1,8 +1,8 @@
 import { isUtf8 } from "node:buffer";
-import { KIB, limits } from "../../base/limits.js";
-import type { ReceivedRecord } from "../../client/index.js";
-import type { RecordDecoder } from "../../tools/registry/record-decoder.js";
-import type { Data, FoundRecord } from "./messages.js";
+import { KIB, limits } from "../../base/limits.ts";
+import type { ReceivedRecord } from "../../client/index.ts";
+import type { RecordDecoder } from "../../tools/registry/record-decoder.ts";
+import type { Data, FoundRecord } from "./messages.ts";
 
 /** The size up to which values in a list of records are parsed to find out whether they are JSON. */
 const PARSED_BYTES = 64 * KIB;

@@ -1,5 +1,5 @@
-import { type Quire, QuireError } from "../../client/index.js";
-import { findHoldUp, type ReadPartitions } from "../find-hold-up.js";
+import { type Quire, QuireError } from "../../client/index.ts";
+import { findHoldUp, type ReadPartitions } from "../find-hold-up.ts";
 
 const LIST_TIMEOUT_MS = 3_000;
 

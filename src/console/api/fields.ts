@@ -1,6 +1,6 @@
-import { isJsonObject } from "../../base/is-json-object.js";
-import { shortened, shown } from "../../base/shown.js";
-import { QuireError } from "../../client/index.js";
+import { isJsonObject } from "../../base/is-json-object.ts";
+import { shortened, shown } from "../../base/shown.ts";
+import { QuireError } from "../../client/index.ts";
 
 /** Refuses a field of a request. @throws QuireError INVALID_FIELD */
 export function refuseField(field: string, value: unknown, remedy: string): never {

@@ -1,22 +1,22 @@
 /** What a growth would mean for the present users of a topic. The console and `quire topic update` show it. */
 
-import { hostOf } from "../../base/address.js";
-import { groupBy } from "../../base/algorithms/group-by.js";
-import { toRefusal } from "../../base/errors.js";
-import { features } from "../../base/feature-level.js";
-import { describeQueue } from "../../base/queues/served-queue.js";
-import { printable } from "../../base/text/fit-text.js";
-import { formatCount, plural } from "../../base/text/format.js";
+import { hostOf } from "../../base/address.ts";
+import { groupBy } from "../../base/algorithms/group-by.ts";
+import { toRefusal } from "../../base/errors.ts";
+import { features } from "../../base/feature-level.ts";
+import { describeQueue } from "../../base/queues/served-queue.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import { formatCount, plural } from "../../base/text/format.ts";
 import type {
   ConnectionDescription,
   GroupDescription,
   GroupStatistics,
   QueueDescription,
   Quire,
-} from "../../client/index.js";
-import { protocolGrowthNotes } from "../../installed/growth-notes.js";
-import { missingBrokerTexts } from "../web/model/connections.js";
-import type { GrowthOutlook } from "./messages.js";
+} from "../../client/index.ts";
+import { protocolGrowthNotes } from "../../installed/growth-notes.ts";
+import { missingBrokerTexts } from "../web/model/connections.ts";
+import type { GrowthOutlook } from "./messages.ts";
 
 const GROUPS_MAX = 100;
 const CONNECTIONS_MAX = 1_000;

@@ -1,9 +1,9 @@
-import { MIB, queueLimits } from "../../base/limits.js";
-import { JOB_STATES } from "../../base/queues/job-states.js";
-import { wholeCharacters } from "../../base/text/whole-characters.js";
-import { type JobDescription, type JobDetails, type JobPlace, type Queue, QuireError } from "../../client/index.js";
-import { dataOf, LIST_PREVIEW_BYTES, WHOLE_PREVIEW_BYTES } from "./data.js";
-import { Fields, given } from "./fields.js";
+import { MIB, queueLimits } from "../../base/limits.ts";
+import { JOB_STATES } from "../../base/queues/job-states.ts";
+import { wholeCharacters } from "../../base/text/whole-characters.ts";
+import { type JobDescription, type JobDetails, type JobPlace, type Queue, QuireError } from "../../client/index.ts";
+import { dataOf, LIST_PREVIEW_BYTES, WHOLE_PREVIEW_BYTES } from "./data.ts";
+import { Fields, given } from "./fields.ts";
 import type {
   CancelAnswer,
   CountAnswer,
@@ -13,9 +13,9 @@ import type {
   JobsAnswer,
   ListedJob,
   WholeJob,
-} from "./messages.js";
-import { queueChange, queueOf } from "./queue-routes.js";
-import type { Route } from "./routes.js";
+} from "./messages.ts";
+import { queueChange, queueOf } from "./queue-routes.ts";
+import type { Route } from "./routes.ts";
 
 /** A list has at most 1,000 jobs, each with a key, a value and an error. A flow arrives in one message. */
 const ANSWER_BYTES = 4 * MIB;

@@ -1,5 +1,5 @@
 import type { ServerResponse } from "node:http";
-import { QuireError } from "../../client/index.js";
+import { QuireError } from "../../client/index.ts";
 
 /** Converts an answer to JSON. Errors in it become `ApiError`, without their stacks and details. */
 export const toJson = (value: unknown): string =>

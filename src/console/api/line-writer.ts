@@ -1,7 +1,7 @@
 import type { ServerResponse } from "node:http";
-import { KIB } from "../../base/limits.js";
-import { onAbort } from "../../base/on-abort.js";
-import { toJson } from "./json-answer.js";
+import { KIB } from "../../base/limits.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import { toJson } from "./json-answer.ts";
 
 const WAITING_BYTES_MAX = 64 * KIB;
 

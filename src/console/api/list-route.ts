@@ -1,8 +1,8 @@
-import { limits, MIB } from "../../base/limits.js";
-import type { Quire, StatisticsPage } from "../../client/index.js";
-import { Fields } from "./fields.js";
-import { PAGE_FIELDS } from "./read-routes.js";
-import type { Route } from "./routes.js";
+import { limits, MIB } from "../../base/limits.ts";
+import type { Quire, StatisticsPage } from "../../client/index.ts";
+import { Fields } from "./fields.ts";
+import { PAGE_FIELDS } from "./read-routes.ts";
+import type { Route } from "./routes.ts";
 
 const PAGE_SIZE_DEFAULT = 100;
 /** An estimate for the longest lists, which have 50,000 items. */

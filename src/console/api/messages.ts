@@ -64,7 +64,7 @@
  * get 401 if their session has ended, or if they have none and `auth.mode` is required.
  */
 
-import type { AccessRule, CredentialKind } from "../../base/access/access.js";
+import type { AccessRule, CredentialKind } from "../../base/access/access.ts";
 import type {
   ClusterStatistics,
   Compatibility,
@@ -80,9 +80,9 @@ import type {
   TokenDescription,
   TopicDescription,
   UserDescription,
-} from "../../client/index.js";
-import type { ConsoleSecurity } from "../console-security.js";
-import type { PlaygroundAction, PlaygroundBroker } from "../playground.js";
+} from "../../client/index.ts";
+import type { ConsoleSecurity } from "../console-security.ts";
+import type { PlaygroundAction, PlaygroundBroker } from "../playground.ts";
 
 export interface ApiError {
   /** The reason of the `QuireError`, or `HTTP` for an error of the console's server itself. */

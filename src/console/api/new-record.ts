@@ -1,6 +1,6 @@
-import type { Serializer } from "../../client/index.js";
-import { type Fields, given } from "./fields.js";
-import type { NewData } from "./messages.js";
+import type { Serializer } from "../../client/index.ts";
+import { type Fields, given } from "./fields.ts";
+import type { NewData } from "./messages.ts";
 
 const HEADERS_MAX = 100;
 const NULL_HEADER = { value: Buffer.alloc(0), isNull: true };

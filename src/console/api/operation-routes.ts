@@ -1,7 +1,7 @@
-import { limits } from "../../base/limits.js";
-import type { PartitionTarget } from "../../client/index.js";
-import { type Fields, given } from "./fields.js";
-import { changeRoute, type Route, readRoute } from "./routes.js";
+import { limits } from "../../base/limits.ts";
+import type { PartitionTarget } from "../../client/index.ts";
+import { type Fields, given } from "./fields.ts";
+import { changeRoute, type Route, readRoute } from "./routes.ts";
 
 const LISTED_MOVES_MAX = 20;
 

@@ -1,8 +1,8 @@
-import { QUEUE_OPTION_NAMES } from "../../base/queues/queue-setting-rows.js";
-import type { Queue, QueueOptions, Quire } from "../../client/index.js";
-import type { Fields } from "./fields.js";
-import type { CountAnswer } from "./messages.js";
-import { type ApiRequest, changeRoute, type Route, readRoute } from "./routes.js";
+import { QUEUE_OPTION_NAMES } from "../../base/queues/queue-setting-rows.ts";
+import type { Queue, QueueOptions, Quire } from "../../client/index.ts";
+import type { Fields } from "./fields.ts";
+import type { CountAnswer } from "./messages.ts";
+import { type ApiRequest, changeRoute, type Route, readRoute } from "./routes.ts";
 
 /** The order of a group cannot change. */
 const SETTINGS = QUEUE_OPTION_NAMES.filter((name) => name !== "order");

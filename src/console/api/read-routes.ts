@@ -1,8 +1,8 @@
-import type { HistorySubject } from "../../client/index.js";
-import { Fields, given, refuseField } from "./fields.js";
-import { growthOutlook } from "./growth-outlook.js";
-import type { ClusterAnswer, ProblemsAnswer, TopicAnswer } from "./messages.js";
-import { type Route, readRoute } from "./routes.js";
+import type { HistorySubject } from "../../client/index.ts";
+import { Fields, given, refuseField } from "./fields.ts";
+import { growthOutlook } from "./growth-outlook.ts";
+import type { ClusterAnswer, ProblemsAnswer, TopicAnswer } from "./messages.ts";
+import { type Route, readRoute } from "./routes.ts";
 
 export const PAGE_FIELDS = ["contains", "order", "after", "pageSize"];
 /** After this time without an answer of any broker, the page can say so. */

@@ -1,17 +1,17 @@
 import type { ServerResponse } from "node:http";
-import { limits } from "../../base/limits.js";
-import type { Clock } from "../../base/ports.js";
-import { shortened } from "../../base/shown.js";
-import { bytes, type Quire, QuireError, type ReceivedRecord } from "../../client/index.js";
-import type { RecordDecoder } from "../../tools/registry/record-decoder.js";
-import { HttpError } from "./api-error.js";
-import { dataOf, recordOf, WHOLE_PREVIEW_BYTES } from "./data.js";
-import { explainWait } from "./explain-wait.js";
-import { Fields, given } from "./fields.js";
-import type { Data, SentAnswer, WholeRecord } from "./messages.js";
-import { newRecordOf, RECORD_FIELDS, unchanged } from "./new-record.js";
-import type { ApiRequest, PathValues, Route } from "./routes.js";
-import { timelyBatches } from "./timely-batches.js";
+import { limits } from "../../base/limits.ts";
+import type { Clock } from "../../base/ports.ts";
+import { shortened } from "../../base/shown.ts";
+import { bytes, type Quire, QuireError, type ReceivedRecord } from "../../client/index.ts";
+import type { RecordDecoder } from "../../tools/registry/record-decoder.ts";
+import { HttpError } from "./api-error.ts";
+import { dataOf, recordOf, WHOLE_PREVIEW_BYTES } from "./data.ts";
+import { explainWait } from "./explain-wait.ts";
+import { Fields, given } from "./fields.ts";
+import type { Data, SentAnswer, WholeRecord } from "./messages.ts";
+import { newRecordOf, RECORD_FIELDS, unchanged } from "./new-record.ts";
+import type { ApiRequest, PathValues, Route } from "./routes.ts";
+import { timelyBatches } from "./timely-batches.ts";
 
 const TIMEOUT_MS = 10_000;
 /**

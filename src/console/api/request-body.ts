@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { HttpError } from "./api-error.js";
+import { HttpError } from "./api-error.ts";
 
 /** Reads the JSON body of a request, of which the server has checked the type and size. @throws HttpError 400 */
 export async function readJsonBody(request: IncomingMessage): Promise<unknown> {

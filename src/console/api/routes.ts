@@ -1,7 +1,7 @@
 import type { ServerResponse } from "node:http";
-import type { Quire } from "../../client/index.js";
-import { HttpError } from "./api-error.js";
-import { Fields, refuseField } from "./fields.js";
+import type { Quire } from "../../client/index.ts";
+import { HttpError } from "./api-error.ts";
+import { Fields, refuseField } from "./fields.ts";
 
 /** The variable parts of a path. Those that a route lacks are empty or 0. */
 export interface PathValues {

@@ -1,12 +1,12 @@
-import { MIB } from "../../base/limits.js";
-import { MISSED_OCCURRENCES, SCHEDULE_OVERLAPS } from "../../base/queues/schedule-rules.js";
-import type { Quire, ScheduleDescription } from "../../client/index.js";
-import { HttpError } from "./api-error.js";
-import { dataOf, LIST_PREVIEW_BYTES, WHOLE_PREVIEW_BYTES } from "./data.js";
-import { Fields, given } from "./fields.js";
-import type { ListedSchedule, SchedulesAnswer, WholeSchedule } from "./messages.js";
-import { newRecordOf, RECORD_FIELDS, unchanged } from "./new-record.js";
-import { type ApiRequest, changeRoute, type Route } from "./routes.js";
+import { MIB } from "../../base/limits.ts";
+import { MISSED_OCCURRENCES, SCHEDULE_OVERLAPS } from "../../base/queues/schedule-rules.ts";
+import type { Quire, ScheduleDescription } from "../../client/index.ts";
+import { HttpError } from "./api-error.ts";
+import { dataOf, LIST_PREVIEW_BYTES, WHOLE_PREVIEW_BYTES } from "./data.ts";
+import { Fields, given } from "./fields.ts";
+import type { ListedSchedule, SchedulesAnswer, WholeSchedule } from "./messages.ts";
+import { newRecordOf, RECORD_FIELDS, unchanged } from "./new-record.ts";
+import { type ApiRequest, changeRoute, type Route } from "./routes.ts";
 
 const SCHEDULES_SHOWN_MAX = 100;
 const PATH = "/topics/:topic/schedules";

@@ -1,9 +1,9 @@
-import { limits } from "../../base/limits.js";
-import { type Compatibility, QuireError, type SchemaSource } from "../../client/index.js";
-import { Fields } from "./fields.js";
-import { listRoute } from "./list-route.js";
-import type { SchemaAnswer } from "./messages.js";
-import { changeRoute, type Route } from "./routes.js";
+import { limits } from "../../base/limits.ts";
+import { type Compatibility, QuireError, type SchemaSource } from "../../client/index.ts";
+import { Fields } from "./fields.ts";
+import { listRoute } from "./list-route.ts";
+import type { SchemaAnswer } from "./messages.ts";
+import { changeRoute, type Route } from "./routes.ts";
 
 const SOURCE_FIELDS = ["subject", "format", "definition", "message"];
 const COMPATIBILITIES: readonly Compatibility[] = ["backward", "forward", "full", "none"];

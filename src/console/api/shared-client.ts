@@ -1,5 +1,5 @@
-import type { Clock, Timer } from "../../base/ports.js";
-import type { Quire } from "../../client/index.js";
+import type { Clock, Timer } from "../../base/ports.ts";
+import type { Quire } from "../../client/index.ts";
 
 const IDLE_MS_DEFAULT = 600_000;
 

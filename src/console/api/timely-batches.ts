@@ -1,5 +1,5 @@
-import type { Clock } from "../../base/ports.js";
-import { QuireError, type ReadOptions, type ReceivedBatch, type Topic } from "../../client/index.js";
+import type { Clock } from "../../base/ports.ts";
+import { QuireError, type ReadOptions, type ReceivedBatch, type Topic } from "../../client/index.ts";
 
 /** Longer than an election and the start of a stream. */
 const SILENCE_MS = 10_000;

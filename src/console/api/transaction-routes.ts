@@ -1,5 +1,5 @@
-import type { AbortAnswer } from "./messages.js";
-import { changeRoute, type Route, readRoute } from "./routes.js";
+import type { AbortAnswer } from "./messages.ts";
+import { changeRoute, type Route, readRoute } from "./routes.ts";
 
 /** The requests that list and end open transactions. */
 export const transactionRoutes: readonly Route[] = [

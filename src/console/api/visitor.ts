@@ -1,6 +1,6 @@
-import type { Quire } from "../../client/index.js";
-import type { HttpError } from "./api-error.js";
-import type { SharedClient } from "./shared-client.js";
+import type { Quire } from "../../client/index.ts";
+import type { HttpError } from "./api-error.ts";
+import type { SharedClient } from "./shared-client.ts";
 
 /**
  * The sender of a request: one session, or all anonymous browsers together. Visitors share neither a client nor an

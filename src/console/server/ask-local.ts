@@ -1,8 +1,8 @@
 /** Requests to the HTTP port of a broker on this machine. */
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import { text } from "node:stream/consumers";
-import { hostOf } from "../../base/address.js";
-import { systemClock } from "../../base/system-ports.js";
+import { hostOf } from "../../base/address.ts";
+import { systemClock } from "../../base/system-ports.ts";
 
 const LOOPBACK_OF: Readonly<Record<string, string>> = { "0.0.0.0": "127.0.0.1", "[::]": "[::1]" };
 

@@ -1,11 +1,11 @@
 import { Worker } from "node:worker_threads";
-import { packageFile } from "../../base/package-file.js";
-import type { Clock, Logger, Timer } from "../../base/ports.js";
-import { describeError } from "../../server/observe/describe-error.js";
-import type { TlsMaterial } from "../../wire/tls/tls-material.js";
-import type { AuditChange } from "../console-change.js";
-import type { BrokerSource } from "./broker-probes.js";
-import type { FromThread, ThreadOptions, ToThread } from "./thread-messages.js";
+import { packageFile } from "../../base/package-file.ts";
+import type { Clock, Logger, Timer } from "../../base/ports.ts";
+import { describeError } from "../../server/observe/describe-error.ts";
+import type { TlsMaterial } from "../../wire/tls/tls-material.ts";
+import type { AuditChange } from "../console-change.ts";
+import type { BrokerSource } from "./broker-probes.ts";
+import type { FromThread, ThreadOptions, ToThread } from "./thread-messages.ts";
 
 /** The memory for JavaScript objects of the thread. The thread ends above this limit, and the broker goes on. */
 const HEAP_MIB_MAX = 192;

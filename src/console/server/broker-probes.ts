@@ -1,10 +1,10 @@
 /** Answers the requests of monitoring systems: `/livez`, `/readyz`, `/completez` and `/metrics`. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { gzipSync } from "node:zlib";
-import { systemClock } from "../../base/system-ports.js";
-import type { MetricFamily } from "../../server/observe/metric-family.js";
-import type { MetricsFormat } from "../../server/observe/metrics-text.js";
-import { preferred } from "./accept.js";
+import { systemClock } from "../../base/system-ports.ts";
+import type { MetricFamily } from "../../server/observe/metric-family.ts";
+import type { MetricsFormat } from "../../server/observe/metrics-text.ts";
+import { preferred } from "./accept.ts";
 
 export interface BrokerState {
   /** Why the broker should get no requests. Undefined while `grpc.health.v1` reports SERVING. */
@@ -93,7 +93,7 @@ async function readMetrics(
   const families = await within(METRICS_TIMEOUT_MS, broker.metrics());
   if (families === undefined) return undefined;
   // Loaded at the first request, because a broker without monitoring does not need its 10 MB.
-  const { formatMetrics } = await import("../../server/observe/metrics-text.js");
+  const { formatMetrics } = await import("../../server/observe/metrics-text.ts");
   const { contentType, text } = await formatMetrics(families, format);
   // `gzip` would wait for a thread of the pool, and a hung disk can block all of them.
   return { contentType, content: isCompressed ? gzipSync(text) : Buffer.from(text) };

@@ -1,26 +1,26 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from "node:http";
-import { hostNameOf } from "../../base/address.js";
-import { KIB } from "../../base/limits.js";
-import { packageFile } from "../../base/package-file.js";
-import type { PortDirectory } from "../../base/port-directory.js";
-import type { Logger } from "../../base/ports.js";
-import { systemClock } from "../../base/system-ports.js";
-import type { RegistryAddress } from "../../tools/registry/fetch-schema.js";
-import { ProxyGate } from "../../wire/proxy/proxy-gate.js";
-import { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
-import type { ConsoleApi } from "../api/console-api.js";
-import type { ApiError } from "../api/messages.js";
-import type { AuditChange } from "../console-change.js";
-import { type ConsoleSecurity, NO_SECURITY } from "../console-security.js";
-import type { Playground } from "../playground.js";
-import { type BrokerSource, brokerProbes } from "./broker-probes.js";
-import type { HttpProblem } from "./http-problem.js";
-import { type MachineBroker, machineProbes } from "./machine-probes.js";
-import { refusalOf } from "./request-rules.js";
-import { type HttpsOptions, serveHttps } from "./serve-https.js";
-import { serveFile } from "./static-files.js";
-import { V1_CONNECTIONS_MAX, V1Rules, type V1Settings } from "./v1-rules.js";
+import { hostNameOf } from "../../base/address.ts";
+import { KIB } from "../../base/limits.ts";
+import { packageFile } from "../../base/package-file.ts";
+import type { PortDirectory } from "../../base/port-directory.ts";
+import type { Logger } from "../../base/ports.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import type { RegistryAddress } from "../../tools/registry/fetch-schema.ts";
+import { ProxyGate } from "../../wire/proxy/proxy-gate.ts";
+import { ProtocolGate } from "../../wire/wrong-port/protocol-gate.ts";
+import type { ConsoleApi } from "../api/console-api.ts";
+import type { ApiError } from "../api/messages.ts";
+import type { AuditChange } from "../console-change.ts";
+import { type ConsoleSecurity, NO_SECURITY } from "../console-security.ts";
+import type { Playground } from "../playground.ts";
+import { type BrokerSource, brokerProbes } from "./broker-probes.ts";
+import type { HttpProblem } from "./http-problem.ts";
+import { type MachineBroker, machineProbes } from "./machine-probes.ts";
+import { refusalOf } from "./request-rules.ts";
+import { type HttpsOptions, serveHttps } from "./serve-https.ts";
+import { serveFile } from "./static-files.ts";
+import { V1_CONNECTIONS_MAX, V1Rules, type V1Settings } from "./v1-rules.ts";
 
 export interface ConsoleServerOptions {
   /** The address to listen on (`host:port`). Port 0 selects a free port. */
@@ -241,7 +241,7 @@ class LazyApi {
 
   async #create(brokers: readonly string[]): Promise<ConsoleApi> {
     const { readOnly, security = NO_SECURITY, playground, logger, audit, broker } = this.#options;
-    const { createConsoleApi } = await import("../api/console-api.js");
+    const { createConsoleApi } = await import("../api/console-api.ts");
     const onUnexpectedError = (error: unknown): void => logger.error({ error }, "the console's API has failed");
     return createConsoleApi({
       brokers,

@@ -1,11 +1,11 @@
 /** The program of the thread that serves a broker's console. `broker-console.ts` starts it. */
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
-import { assert } from "../../base/assert.js";
-import type { Logger } from "../../base/ports.js";
-import { describeError } from "../../server/observe/describe-error.js";
-import { startConsoleServer } from "./console-server.js";
-import type { HttpsOptions } from "./serve-https.js";
-import type { Answers, FromThread, ThreadOptions, ToThread } from "./thread-messages.js";
+import { assert } from "../../base/assert.ts";
+import type { Logger } from "../../base/ports.ts";
+import { describeError } from "../../server/observe/describe-error.ts";
+import { startConsoleServer } from "./console-server.ts";
+import type { HttpsOptions } from "./serve-https.ts";
+import type { Answers, FromThread, ThreadOptions, ToThread } from "./thread-messages.ts";
 
 /** Questions to the broker, whose answers its event loop sends when it has time. */
 class Questions {

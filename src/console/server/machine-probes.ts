@@ -4,9 +4,9 @@
  */
 import type { IncomingMessage } from "node:http";
 import { gzipSync } from "node:zlib";
-import { preferred } from "./accept.js";
-import { askLocal, type LocalRequest, localUrl } from "./ask-local.js";
-import { type Answer, sendText } from "./broker-probes.js";
+import { preferred } from "./accept.ts";
+import { askLocal, type LocalRequest, localUrl } from "./ask-local.ts";
+import { type Answer, sendText } from "./broker-probes.ts";
 
 export interface MachineBroker {
   readonly nodeId: number;

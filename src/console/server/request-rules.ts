@@ -10,9 +10,9 @@
 
 import type { IncomingHttpHeaders } from "node:http";
 import { isIP } from "node:net";
-import { hostNameOf } from "../../base/address.js";
-import { limits } from "../../base/limits.js";
-import type { HttpProblem } from "./http-problem.js";
+import { hostNameOf } from "../../base/address.ts";
+import { limits } from "../../base/limits.ts";
+import type { HttpProblem } from "./http-problem.ts";
 
 /**
  * The maximum size of a request's body. The largest record of a usual topic fits into it, in base64 and as text with

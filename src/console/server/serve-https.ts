@@ -1,11 +1,11 @@
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
-import type { Logger } from "../../base/ports.js";
-import { systemClock } from "../../base/system-ports.js";
-import { limitFailureLog } from "../../wire/tls/failure-log.js";
-import { type PortTls, TlsGate } from "../../wire/tls/tls-gate.js";
-import type { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
-import type { ApiError } from "../api/messages.js";
+import type { Logger } from "../../base/ports.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { limitFailureLog } from "../../wire/tls/failure-log.ts";
+import { type PortTls, TlsGate } from "../../wire/tls/tls-gate.ts";
+import type { ProtocolGate } from "../../wire/wrong-port/protocol-gate.ts";
+import type { ApiError } from "../api/messages.ts";
 
 export type HttpsOptions = Pick<PortTls, "source" | "acceptsPlaintext">;
 

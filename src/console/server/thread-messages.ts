@@ -1,14 +1,14 @@
 /** The messages between a broker and the thread that serves its console. */
 
-import type { PortDirectory } from "../../base/port-directory.js";
-import type { MetricFamily } from "../../server/observe/metric-family.js";
-import type { RegistryAddress } from "../../tools/registry/fetch-schema.js";
-import type { TlsMaterial } from "../../wire/tls/tls-material.js";
-import type { ConsoleChange } from "../console-change.js";
-import type { ConsoleSecurity } from "../console-security.js";
-import type { BrokerState } from "./broker-probes.js";
-import type { MachineBroker } from "./machine-probes.js";
-import type { V1Settings } from "./v1-rules.js";
+import type { PortDirectory } from "../../base/port-directory.ts";
+import type { MetricFamily } from "../../server/observe/metric-family.ts";
+import type { RegistryAddress } from "../../tools/registry/fetch-schema.ts";
+import type { TlsMaterial } from "../../wire/tls/tls-material.ts";
+import type { ConsoleChange } from "../console-change.ts";
+import type { ConsoleSecurity } from "../console-security.ts";
+import type { BrokerState } from "./broker-probes.ts";
+import type { MachineBroker } from "./machine-probes.ts";
+import type { V1Settings } from "./v1-rules.ts";
 
 /** What the thread needs to start. */
 export interface ThreadOptions {

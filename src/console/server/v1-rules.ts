@@ -4,8 +4,8 @@
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { HttpProblem } from "./http-problem.js";
-import { hostRefusal, isSameOrigin, type RequestRules, refused, shown } from "./request-rules.js";
+import type { HttpProblem } from "./http-problem.ts";
+import { hostRefusal, isSameOrigin, type RequestRules, refused, shown } from "./request-rules.ts";
 
 export interface V1Settings {
   /** `http.origins` */

@@ -1,12 +1,12 @@
 import type { IncomingMessage } from "node:http";
-import { type Quire, QuireError } from "../../client/index.js";
-import { HttpError } from "../api/api-error.js";
-import type { Login } from "../api/client-options.js";
-import { addressOf, maySendSecrets, NEEDS_HTTPS } from "../api/login/browser-connection.js";
-import { credentialsOfHeader, digestOf } from "../api/login/credentials.js";
-import { isRefusal, LoginCheck, type LoginCheckOptions } from "../api/login/login-check.js";
-import { SharedClient } from "../api/shared-client.js";
-import type { ConsoleSecurity } from "../console-security.js";
+import { type Quire, QuireError } from "../../client/index.ts";
+import { HttpError } from "../api/api-error.ts";
+import type { Login } from "../api/client-options.ts";
+import { addressOf, maySendSecrets, NEEDS_HTTPS } from "../api/login/browser-connection.ts";
+import { credentialsOfHeader, digestOf } from "../api/login/credentials.ts";
+import { isRefusal, LoginCheck, type LoginCheckOptions } from "../api/login/login-check.ts";
+import { SharedClient } from "../api/shared-client.ts";
+import type { ConsoleSecurity } from "../console-security.ts";
 
 const LOGINS_MAX = 128;
 const IDLE_MS = 60_000;

@@ -1,5 +1,5 @@
-import type { FollowResponse } from "../../wire/generated/messages.js";
-import { refuseField } from "../api/fields.js";
+import type { FollowResponse } from "../../wire/generated/messages.ts";
+import { refuseField } from "../api/fields.ts";
 
 const CURSOR = /^([\w-]{1,64})~([\d_.-]*)$/;
 const POSITION = /^(\d{1,4})_(-1|\d{1,15})$/;

@@ -1,8 +1,8 @@
 import type { ServerResponse } from "node:http";
-import { QuireError } from "../../client/index.js";
-import { errorAnswer } from "../api/api-error.js";
-import { sendJson } from "../api/json-answer.js";
-import { object, type Schema, text } from "./route.js";
+import { QuireError } from "../../client/index.ts";
+import { errorAnswer } from "../api/api-error.ts";
+import { sendJson } from "../api/json-answer.ts";
+import { object, type Schema, text } from "./route.ts";
 
 export const ERROR_SCHEMA: Schema = object(
   {

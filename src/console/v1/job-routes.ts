@@ -1,11 +1,11 @@
-import { KIB } from "../../base/limits.js";
-import { resultLimits } from "../../base/queues/job-results.js";
-import { QuireError } from "../../client/index.js";
-import type { JobResultMessage } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { queueService } from "../../wire/services.js";
-import { RECORD_PROPERTIES, RECORD_REQUIRED, recordJson } from "./record-json.js";
-import { flag, integer, list, object, type Properties, text, type V1Request, type V1Route } from "./route.js";
+import { KIB } from "../../base/limits.ts";
+import { resultLimits } from "../../base/queues/job-results.ts";
+import { QuireError } from "../../client/index.ts";
+import type { JobResultMessage } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { queueService } from "../../wire/services.ts";
+import { RECORD_PROPERTIES, RECORD_REQUIRED, recordJson } from "./record-json.ts";
+import { flag, integer, list, object, type Properties, text, type V1Request, type V1Route } from "./route.ts";
 
 const WAIT_MS = { value: 20_000, max: 60_000 };
 const LEASE_MS = { min: 500, max: 43_200_000 };

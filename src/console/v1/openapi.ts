@@ -1,10 +1,10 @@
 /** Describes the routes in OpenAPI 3.1. */
-import type { Clock } from "../../base/ports.js";
-import { ERROR_SCHEMA } from "./errors.js";
-import { jobRoutes } from "./job-routes.js";
-import { readRoute } from "./read-route.js";
-import { type Properties, type Schema, text, type V1Route } from "./route.js";
-import { sendRoutes } from "./send-routes.js";
+import type { Clock } from "../../base/ports.ts";
+import { ERROR_SCHEMA } from "./errors.ts";
+import { jobRoutes } from "./job-routes.ts";
+import { readRoute } from "./read-route.ts";
+import { type Properties, type Schema, text, type V1Route } from "./route.ts";
+import { sendRoutes } from "./send-routes.ts";
 
 export const createRoutes = (clock: Clock): V1Route[] => [...sendRoutes, readRoute(clock), ...jobRoutes];
 

@@ -1,17 +1,17 @@
 import { once } from "node:events";
-import { limits, MIB } from "../../base/limits.js";
-import { onAbort } from "../../base/on-abort.js";
-import type { Clock, Timer } from "../../base/ports.js";
-import { QuireError } from "../../client/index.js";
-import type { FollowRequest, FollowResponse } from "../../wire/generated/messages.js";
-import type { Init } from "../../wire/messages/messages.js";
-import { fetchService } from "../../wire/services.js";
-import { fromGrpcError } from "../../wire/status.js";
-import { preferred } from "../server/accept.js";
-import { Cursor } from "./cursor.js";
-import { errorJson } from "./errors.js";
-import { RECORD_PROPERTIES, RECORD_REQUIRED, recordJson } from "./record-json.js";
-import { integer, list, object, text, type V1Request, type V1Route } from "./route.js";
+import { limits, MIB } from "../../base/limits.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
+import { QuireError } from "../../client/index.ts";
+import type { FollowRequest, FollowResponse } from "../../wire/generated/messages.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import { fetchService } from "../../wire/services.ts";
+import { fromGrpcError } from "../../wire/status.ts";
+import { preferred } from "../server/accept.ts";
+import { Cursor } from "./cursor.ts";
+import { errorJson } from "./errors.ts";
+import { RECORD_PROPERTIES, RECORD_REQUIRED, recordJson } from "./record-json.ts";
+import { integer, list, object, text, type V1Request, type V1Route } from "./route.ts";
 
 /** Each reader may have megabytes under way. */
 const READERS_MAX = 128;

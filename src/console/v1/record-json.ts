@@ -1,9 +1,9 @@
 /** Keys, values and headers in JSON: as a string if they are UTF-8, and otherwise in base64 under another name. */
 import { isUtf8 } from "node:buffer";
-import { MIB } from "../../base/limits.js";
-import type { FollowedRecordMessage } from "../../wire/generated/messages.js";
-import type { Fields } from "../api/fields.js";
-import { integer, list, object, type Properties, text } from "./route.js";
+import { MIB } from "../../base/limits.ts";
+import type { FollowedRecordMessage } from "../../wire/generated/messages.ts";
+import type { Fields } from "../api/fields.ts";
+import { integer, list, object, type Properties, text } from "./route.ts";
 
 /** Escapes can make text six times as long, and it must fit into the small heap of this thread. */
 const TEXT_BYTES_MAX = 4 * MIB;

@@ -1,10 +1,10 @@
 /** Reads bodies within limits of size, time and depth. */
 import type { IncomingMessage } from "node:http";
-import { MIB } from "../../base/limits.js";
-import type { Clock } from "../../base/ports.js";
-import { QuireError } from "../../client/index.js";
-import { HttpError } from "../api/api-error.js";
-import { decodeJsonBody } from "../api/request-body.js";
+import { MIB } from "../../base/limits.ts";
+import type { Clock } from "../../base/ports.ts";
+import { QuireError } from "../../client/index.ts";
+import { HttpError } from "../api/api-error.ts";
+import { decodeJsonBody } from "../api/request-body.ts";
 
 /** The size of the bodies of all requests under way. */
 const TOTAL_BYTES = 64 * MIB;

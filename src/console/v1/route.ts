@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { PlainCalls } from "../../client/connection/plain-calls.js";
-import type { Quire } from "../../client/index.js";
-import type { Fields } from "../api/fields.js";
-import type { PathValues } from "../api/routes.js";
+import type { PlainCalls } from "../../client/connection/plain-calls.ts";
+import type { Quire } from "../../client/index.ts";
+import type { Fields } from "../api/fields.ts";
+import type { PathValues } from "../api/routes.ts";
 
 /** A JSON Schema. */
 export type Schema = Readonly<Record<string, unknown>>;

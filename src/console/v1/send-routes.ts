@@ -1,15 +1,15 @@
-import { limits, MIB } from "../../base/limits.js";
-import { systemClock } from "../../base/system-ports.js";
-import { QuireError, type SendOptions } from "../../client/index.js";
-import { writeRequest } from "../../client/produce/send-options.js";
-import type { AppendedRecordMessage } from "../../wire/generated/messages.js";
-import { fromStatus } from "../../wire/status.js";
-import { Fields, given, refuseField } from "../api/fields.js";
-import { unchanged } from "../api/new-record.js";
-import { ERROR_SCHEMA, errorJson, sendError } from "./errors.js";
-import { bytesIn, bytesProperties, CONTENT_PROPERTIES, HEADER_PROPERTIES } from "./record-json.js";
-import { parseJson } from "./request-body.js";
-import { flag, integer, list, object, type Properties, text, type V1Request, type V1Route } from "./route.js";
+import { limits, MIB } from "../../base/limits.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { QuireError, type SendOptions } from "../../client/index.ts";
+import { writeRequest } from "../../client/produce/send-options.ts";
+import type { AppendedRecordMessage } from "../../wire/generated/messages.ts";
+import { fromStatus } from "../../wire/status.ts";
+import { Fields, given, refuseField } from "../api/fields.ts";
+import { unchanged } from "../api/new-record.ts";
+import { ERROR_SCHEMA, errorJson, sendError } from "./errors.ts";
+import { bytesIn, bytesProperties, CONTENT_PROPERTIES, HEADER_PROPERTIES } from "./record-json.ts";
+import { parseJson } from "./request-body.ts";
+import { flag, integer, list, object, type Properties, text, type V1Request, type V1Route } from "./route.ts";
 
 const BATCH_RECORDS_MAX = 10_000;
 const BATCH_BYTES_MAX = 4 * MIB;

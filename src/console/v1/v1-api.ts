@@ -1,16 +1,16 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { MIB } from "../../base/limits.js";
-import { PlainCalls } from "../../client/connection/plain-calls.js";
-import { QuireError } from "../../client/index.js";
-import { errorAnswer, HttpError } from "../api/api-error.js";
-import { Fields } from "../api/fields.js";
-import { sendJson } from "../api/json-answer.js";
-import { findRoute } from "../api/routes.js";
-import { Clients, type ClientsOptions } from "./clients.js";
-import { sendError } from "./errors.js";
-import { createRoutes, openApiOf } from "./openapi.js";
-import { Bodies } from "./request-body.js";
-import type { V1Route } from "./route.js";
+import { MIB } from "../../base/limits.ts";
+import { PlainCalls } from "../../client/connection/plain-calls.ts";
+import { QuireError } from "../../client/index.ts";
+import { errorAnswer, HttpError } from "../api/api-error.ts";
+import { Fields } from "../api/fields.ts";
+import { sendJson } from "../api/json-answer.ts";
+import { findRoute } from "../api/routes.ts";
+import { Clients, type ClientsOptions } from "./clients.ts";
+import { sendError } from "./errors.ts";
+import { createRoutes, openApiOf } from "./openapi.ts";
+import { Bodies } from "./request-body.ts";
+import type { V1Route } from "./route.ts";
 
 export interface V1ApiOptions extends ClientsOptions {
   readonly onUnexpectedError?: ((error: unknown) => void) | undefined;

@@ -1,5 +1,5 @@
 /** Implements the port `Clock` with functions of the browser. The page reads the time and sets timers only here. */
-import type { Clock } from "../../base/ports.js";
+import type { Clock } from "../../base/ports.ts";
 
 export const browserClock: Clock = {
   wallMs: () => Date.now(),

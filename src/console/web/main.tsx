@@ -1,10 +1,10 @@
 import { render } from "preact";
-import { protocolPages } from "../../installed/web.js";
-import { App } from "./shell/app.js";
-import { listenForKeys } from "./shell/keyboard.js";
-import { Protocols } from "./shell/protocol-pages.js";
-import { followLinks } from "./shell/route.js";
-import { finishRedirect } from "./shell/session.js";
+import { protocolPages } from "../../installed/web.ts";
+import { App } from "./shell/app.tsx";
+import { listenForKeys } from "./shell/keyboard.tsx";
+import { Protocols } from "./shell/protocol-pages.ts";
+import { followLinks } from "./shell/route.ts";
+import { finishRedirect } from "./shell/session.ts";
 import "uplot/dist/uPlot.min.css";
 import "./styles/main.css";
 

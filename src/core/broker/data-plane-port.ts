@@ -3,24 +3,24 @@
  * the partition, a request is refused with NOT_LEADER or LEADER_UNKNOWN. Every refusal is a QuireError.
  */
 
-import type { QuireError } from "../../base/errors.js";
-import type { RecordMatcher } from "../../base/filters/compile-filter.js";
-import type { NodeId, Offset, Term } from "../../base/ids.js";
-import type { BatchJob, Duplicate } from "../../base/queues/job-options.js";
-import type { AcksName, RecordBatchHeader } from "../../base/records/record-batch.js";
-import type { ClientLane } from "../../base/scheduler/scheduler.js";
-import type { GroupInfo } from "../cluster/group-info.js";
-import type { TopicPartition } from "../cluster/view.js";
-import type { Frame } from "../storage/log.js";
-import type { Backup } from "./backup/backup-port.js";
-import type { Copies } from "./copies/copies-port.js";
-import type { GroupOffsets } from "./group-offsets/group-offsets-port.js";
-import type { FenceAnswer, FenceRequest } from "./growth/fence-writer.js";
-import type { KafkaInstance, KafkaWriter } from "./kafka-transactions/id-steps.js";
-import type { LeaderParts } from "./partition/leader-parts.js";
-import type { InheritedIds } from "./queues/ids/inherited-ids.js";
-import type { RecordSelector } from "./read/record-selector.js";
-import type { ProduceAdmission } from "./write/produce-admission.js";
+import type { QuireError } from "../../base/errors.ts";
+import type { RecordMatcher } from "../../base/filters/compile-filter.ts";
+import type { NodeId, Offset, Term } from "../../base/ids.ts";
+import type { BatchJob, Duplicate } from "../../base/queues/job-options.ts";
+import type { AcksName, RecordBatchHeader } from "../../base/records/record-batch.ts";
+import type { ClientLane } from "../../base/scheduler/scheduler.ts";
+import type { GroupInfo } from "../cluster/group-info.ts";
+import type { TopicPartition } from "../cluster/view.ts";
+import type { Frame } from "../storage/log.ts";
+import type { Backup } from "./backup/backup-port.ts";
+import type { Copies } from "./copies/copies-port.ts";
+import type { GroupOffsets } from "./group-offsets/group-offsets-port.ts";
+import type { FenceAnswer, FenceRequest } from "./growth/fence-writer.ts";
+import type { KafkaInstance, KafkaWriter } from "./kafka-transactions/id-steps.ts";
+import type { LeaderParts } from "./partition/leader-parts.ts";
+import type { InheritedIds } from "./queues/ids/inherited-ids.ts";
+import type { RecordSelector } from "./read/record-selector.ts";
+import type { ProduceAdmission } from "./write/produce-admission.ts";
 
 /** A batch to be written, before `checkBatch` has checked it. */
 export interface OfferedBatch extends Omit<RecordBatchHeader, "compression" | "crc32"> {

@@ -1,15 +1,15 @@
-import { QuireError } from "../../base/errors.js";
-import { type NodeId, type Offset, type ReplicaSetId, type Term, offset as toOffset } from "../../base/ids.js";
-import { type Metrics, noOpMetrics } from "../../base/ports.js";
-import type { Scheduler } from "../../base/scheduler/scheduler.js";
-import type { TopicPartition } from "../cluster/view.js";
-import type { ParkedRows, Replica } from "../replica/replica-ports.js";
-import type { SegmentInfo } from "../storage/log.js";
-import { LocalBackup } from "./backup/local-backup.js";
-import { ChunkCache } from "./compaction/chunk-cache.js";
-import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "./copies/copies-port.js";
-import { type ReadCopyOptions, readCopy } from "./copies/read-copy.js";
-import { type WriteCopyOptions, writeCopy } from "./copies/write-copy.js";
+import { QuireError } from "../../base/errors.ts";
+import { type NodeId, type Offset, type ReplicaSetId, type Term, offset as toOffset } from "../../base/ids.ts";
+import { type Metrics, noOpMetrics } from "../../base/ports.ts";
+import type { Scheduler } from "../../base/scheduler/scheduler.ts";
+import type { TopicPartition } from "../cluster/view.ts";
+import type { ParkedRows, Replica } from "../replica/replica-ports.ts";
+import type { SegmentInfo } from "../storage/log.ts";
+import { LocalBackup } from "./backup/local-backup.ts";
+import { ChunkCache } from "./compaction/chunk-cache.ts";
+import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "./copies/copies-port.ts";
+import { type ReadCopyOptions, readCopy } from "./copies/read-copy.ts";
+import { type WriteCopyOptions, writeCopy } from "./copies/write-copy.ts";
 import type {
   ConfirmedRange,
   DataPlane,
@@ -25,54 +25,54 @@ import type {
   ProduceResult,
   ReadTarget,
   TimeFrom,
-} from "./data-plane-port.js";
-import { RecordTimes } from "./formats/record-times.js";
+} from "./data-plane-port.ts";
+import { RecordTimes } from "./formats/record-times.ts";
 import type {
   CommittedOffset,
   CommittedOffsetQuery,
   OffsetCommit,
   ShownOffsetQuery,
-} from "./group-offsets/group-offsets-port.js";
-import { LocalGroupOffsets } from "./group-offsets/local-group-offsets.js";
-import { type ParkedOffsetOptions, parkedOffset } from "./group-offsets/parked-offsets.js";
-import { fenceRefusal } from "./growth/fence-refusal.js";
-import { answerFence, type FenceAnswer, type FenceRequest } from "./growth/fence-writer.js";
-import type { KafkaInstance, KafkaWriter } from "./kafka-transactions/id-steps.js";
-import type { LeaderServices } from "./leader-services.js";
-import { BatchMergers } from "./merge/batch-merger.js";
-import { type ConfirmOptions, withConfirmedRange } from "./partition/confirm-read.js";
-import { Deadlines } from "./partition/deadlines.js";
-import { LeaderParts } from "./partition/leader-parts.js";
-import { ModuleLeaderships } from "./partition/module-leaderships.js";
-import type { ModuleServices, PartitionModule } from "./partition/partition-module.js";
-import { TrafficCounters } from "./partition/partition-traffic.js";
-import { PartitionWatch } from "./partition/partition-watch.js";
-import { ServedPartitions } from "./partition/served-partitions.js";
-import { RefusedBatches } from "./producers/refused-batches.js";
-import { LocalQueues, type LocalQueuesOptions } from "./queues/local-queues.js";
-import type { QueueOptions } from "./queues/queue-services.js";
-import { Cursor } from "./read/cursor.js";
-import { fenceDistance } from "./read/fence-distance.js";
-import { type FetchOptions, fetch } from "./read/fetch.js";
-import { referral } from "./read/follower-reads.js";
-import { KafkaConversions } from "./read/kafka-conversions.js";
-import { confirmedRange, type ListedOffset, type ListOptions, listOffset } from "./read/list-offsets.js";
-import { LocalReader } from "./read/local-reader.js";
-import { LocalMultiFetcher } from "./read/multi-fetcher.js";
-import { ReadMetrics } from "./read/read-metrics.js";
-import { ReadPace } from "./read/read-pace.js";
-import { RecordSelector } from "./read/record-selector.js";
-import { proposeTrim, trim, untilMarked } from "./retention/trim.js";
-import { LocalTransactions } from "./transactions/local-transactions.js";
-import type { TransactionOptions } from "./transactions/transaction-services.js";
-import { AppendTimes } from "./write/append-times.js";
-import { checkRoom } from "./write/check-room.js";
-import { IdQuestions } from "./write/id-questions.js";
-import { InflightBytes } from "./write/inflight-bytes.js";
-import { ParkedBatches } from "./write/parked-batches.js";
-import type { ProduceAdmission } from "./write/produce-admission.js";
-import { produceInTransaction } from "./write/produce-in-transaction.js";
-import type { ProduceOptions } from "./write/produce-options.js";
+} from "./group-offsets/group-offsets-port.ts";
+import { LocalGroupOffsets } from "./group-offsets/local-group-offsets.ts";
+import { type ParkedOffsetOptions, parkedOffset } from "./group-offsets/parked-offsets.ts";
+import { fenceRefusal } from "./growth/fence-refusal.ts";
+import { answerFence, type FenceAnswer, type FenceRequest } from "./growth/fence-writer.ts";
+import type { KafkaInstance, KafkaWriter } from "./kafka-transactions/id-steps.ts";
+import type { LeaderServices } from "./leader-services.ts";
+import { BatchMergers } from "./merge/batch-merger.ts";
+import { type ConfirmOptions, withConfirmedRange } from "./partition/confirm-read.ts";
+import { Deadlines } from "./partition/deadlines.ts";
+import { LeaderParts } from "./partition/leader-parts.ts";
+import { ModuleLeaderships } from "./partition/module-leaderships.ts";
+import type { ModuleServices, PartitionModule } from "./partition/partition-module.ts";
+import { TrafficCounters } from "./partition/partition-traffic.ts";
+import { PartitionWatch } from "./partition/partition-watch.ts";
+import { ServedPartitions } from "./partition/served-partitions.ts";
+import { RefusedBatches } from "./producers/refused-batches.ts";
+import { LocalQueues, type LocalQueuesOptions } from "./queues/local-queues.ts";
+import type { QueueOptions } from "./queues/queue-services.ts";
+import { Cursor } from "./read/cursor.ts";
+import { fenceDistance } from "./read/fence-distance.ts";
+import { type FetchOptions, fetch } from "./read/fetch.ts";
+import { referral } from "./read/follower-reads.ts";
+import { KafkaConversions } from "./read/kafka-conversions.ts";
+import { confirmedRange, type ListedOffset, type ListOptions, listOffset } from "./read/list-offsets.ts";
+import { LocalReader } from "./read/local-reader.ts";
+import { LocalMultiFetcher } from "./read/multi-fetcher.ts";
+import { ReadMetrics } from "./read/read-metrics.ts";
+import { ReadPace } from "./read/read-pace.ts";
+import { RecordSelector } from "./read/record-selector.ts";
+import { proposeTrim, trim, untilMarked } from "./retention/trim.ts";
+import { LocalTransactions } from "./transactions/local-transactions.ts";
+import type { TransactionOptions } from "./transactions/transaction-services.ts";
+import { AppendTimes } from "./write/append-times.ts";
+import { checkRoom } from "./write/check-room.ts";
+import { IdQuestions } from "./write/id-questions.ts";
+import { InflightBytes } from "./write/inflight-bytes.ts";
+import { ParkedBatches } from "./write/parked-batches.ts";
+import type { ProduceAdmission } from "./write/produce-admission.ts";
+import { produceInTransaction } from "./write/produce-in-transaction.ts";
+import type { ProduceOptions } from "./write/produce-options.ts";
 
 export interface DataPlaneOptions extends ModuleServices, QueueOptions, TransactionOptions {
   readonly scheduler: Scheduler;

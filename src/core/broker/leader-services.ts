@@ -1,12 +1,12 @@
-import type { Offset, ReplicaSetId } from "../../base/ids.js";
-import type { Clock, ClusterTime, Logger, Metrics, Random } from "../../base/ports.js";
-import type { Scheduler } from "../../base/scheduler/scheduler.js";
-import type { ClusterView, TopicPartition } from "../cluster/view.js";
-import type { Replica } from "../replica/replica-ports.js";
-import type { RecordCodec } from "./formats/record-codec.js";
-import type { ConfirmOptions } from "./partition/confirm-read.js";
-import type { TrafficCounters } from "./partition/partition-traffic.js";
-import type { Cursor } from "./read/cursor.js";
+import type { Offset, ReplicaSetId } from "../../base/ids.ts";
+import type { Clock, ClusterTime, Logger, Metrics, Random } from "../../base/ports.ts";
+import type { Scheduler } from "../../base/scheduler/scheduler.ts";
+import type { ClusterView, TopicPartition } from "../cluster/view.ts";
+import type { Replica } from "../replica/replica-ports.ts";
+import type { RecordCodec } from "./formats/record-codec.ts";
+import type { ConfirmOptions } from "./partition/confirm-read.ts";
+import type { TrafficCounters } from "./partition/partition-traffic.ts";
+import type { Cursor } from "./read/cursor.ts";
 
 /** What the data plane offers to the `LeaderPart` of a protocol. */
 export interface LeaderServices extends ConfirmOptions {

@@ -1,14 +1,14 @@
-import { QuireError } from "../../base/errors.js";
-import type { Offset } from "../../base/ids.js";
-import type { TopicPartition } from "../cluster/view.js";
-import type { Replica } from "../replica/replica-ports.js";
-import { ChunkDirectory } from "./compaction/chunk-directory.js";
-import type { OffsetRange } from "./data-plane-port.js";
-import { OffsetSet } from "./formats/offset-set.js";
-import { findState } from "./partition/partition-state.js";
-import { TierState } from "./tiers/state/tier-state.js";
-import { AbortedOffsets } from "./transactions/participant/aborted-offsets.js";
-import { OpenTransactions } from "./transactions/participant/open-transactions.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Offset } from "../../base/ids.ts";
+import type { TopicPartition } from "../cluster/view.ts";
+import type { Replica } from "../replica/replica-ports.ts";
+import { ChunkDirectory } from "./compaction/chunk-directory.ts";
+import type { OffsetRange } from "./data-plane-port.ts";
+import { OffsetSet } from "./formats/offset-set.ts";
+import { findState } from "./partition/partition-state.ts";
+import { TierState } from "./tiers/state/tier-state.ts";
+import { AbortedOffsets } from "./transactions/participant/aborted-offsets.ts";
+import { OpenTransactions } from "./transactions/participant/open-transactions.ts";
 
 /** Returns the offset before which records are read from chunks; 0 if the partition was never compacted. */
 export const compactedOffset = (replica: Pick<Replica, "machine">): number =>

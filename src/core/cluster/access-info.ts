@@ -1,5 +1,5 @@
-import type { AccessRule, Quota } from "../../base/access/access.js";
-import type { Author } from "../../base/access/authors.js";
+import type { AccessRule, Quota } from "../../base/access/access.ts";
+import type { Author } from "../../base/access/authors.ts";
 
 /** The users, rules and quotas in this broker's copy of the cluster metadata. */
 export interface AccessView {

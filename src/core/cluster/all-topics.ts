@@ -1,7 +1,7 @@
-import { placeOf } from "../../base/algorithms/sorted-names.js";
-import type { Sliced } from "../../base/scheduler/sliced.js";
-import { INTERNAL_TOPICS } from "../../base/topics/coordinator-topic.js";
-import type { ClusterView, PartitionInfo, TopicInfo } from "./view.js";
+import { placeOf } from "../../base/algorithms/sorted-names.ts";
+import type { Sliced } from "../../base/scheduler/sliced.ts";
+import { INTERNAL_TOPICS } from "../../base/topics/coordinator-topic.ts";
+import type { ClusterView, PartitionInfo, TopicInfo } from "./view.ts";
 
 /** Returns the topics of users and the internal ones, whose replicas need the same care. */
 export function allTopics(view: Pick<ClusterView, "topics" | "topic">): readonly TopicInfo[] {

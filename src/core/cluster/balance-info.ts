@@ -2,7 +2,7 @@
  * The port for what the cluster remembers about its automatic moves, so that every controller continues where the last
  * one stopped.
  */
-import type { NodeId, ReplicaSetId } from "../../base/ids.js";
+import type { NodeId, ReplicaSetId } from "../../base/ids.ts";
 
 export interface BalanceNotes {
   /** The brokers that have joined, and still wait for their share of the partitions. */

@@ -1,11 +1,11 @@
-import { toQuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import type { NodeId } from "../../base/ids.js";
-import type { Configuration } from "../replica/replica-ports.js";
-import type { ControllerOptions } from "./controller/controller.js";
-import { MetadataLeader } from "./controller/metadata-leader.js";
-import { planVoters, type VoterCandidate } from "./metadata-voters.js";
-import { WorkQueue } from "./work-queue.js";
+import { toQuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { Configuration } from "../replica/replica-ports.ts";
+import type { ControllerOptions } from "./controller/controller.ts";
+import { MetadataLeader } from "./controller/metadata-leader.ts";
+import { planVoters, type VoterCandidate } from "./metadata-voters.ts";
+import { WorkQueue } from "./work-queue.ts";
 
 type Options = Pick<ControllerOptions, "view" | "machine" | "host" | "clock" | "logger">;
 

@@ -1,5 +1,5 @@
 /** The port through which brokers are drained and removed. */
-import type { NodeId } from "../../base/ids.js";
+import type { NodeId } from "../../base/ids.ts";
 
 /** See `BrokerInfo.state`. An `active` broker is in normal service. */
 export type BrokerState = "active" | "drained" | "leaving";

@@ -1,7 +1,7 @@
-import type { NodeId } from "../../base/ids.js";
-import type { Clock, ClusterTime, Logger, Moment, Timer } from "../../base/ports.js";
-import { agrees, STEADY_MS, type TimeState, timeAfter, unknownTime } from "./cluster-time.js";
-import { type Located, machineOf } from "./failure-domains.js";
+import type { NodeId } from "../../base/ids.ts";
+import type { Clock, ClusterTime, Logger, Moment, Timer } from "../../base/ports.ts";
+import { agrees, STEADY_MS, type TimeState, timeAfter, unknownTime } from "./cluster-time.ts";
+import { type Located, machineOf } from "./failure-domains.ts";
 
 export interface ClockPeers {
   readonly peers: Iterable<NodeId>;

@@ -15,7 +15,7 @@
  * cluster was off or suspended for a week, its records do not immediately become a week older. This delay protects the
  * records if the clock is wrong.
  */
-import { majority } from "../../base/topics/quorum-settings.js";
+import { majority } from "../../base/topics/quorum-settings.ts";
 
 /**
  * Two clocks agree if they differ by less than this. The delay of a message and the duration of a quick restart are

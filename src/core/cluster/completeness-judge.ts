@@ -1,9 +1,9 @@
 /** Decides from the brokers' reports which replicas are complete. */
 
-import type { ReplicaCondition } from "../../base/cluster/replica-condition.js";
-import type { LogIndex, NodeId, ReplicaSetId, Term } from "../../base/ids.js";
-import { type Sliced, scan } from "../../base/scheduler/sliced.js";
-import type { CompletenessReport, IncompleteReplica, OwnReplica, Quorums } from "./completeness.js";
+import type { ReplicaCondition } from "../../base/cluster/replica-condition.ts";
+import type { LogIndex, NodeId, ReplicaSetId, Term } from "../../base/ids.ts";
+import { type Sliced, scan } from "../../base/scheduler/sliced.ts";
+import type { CompletenessReport, IncompleteReplica, OwnReplica, Quorums } from "./completeness.ts";
 
 export interface ReplicaSetMembers {
   readonly replicaSetId: ReplicaSetId;

@@ -1,13 +1,13 @@
-import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import { Backoff } from "../../base/retry.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import { filterSliced, runSliced, type Sliced, scan } from "../../base/scheduler/sliced.js";
-import { delay } from "../../base/waiting.js";
-import { scanPartitions } from "./all-topics.js";
-import type { CompletenessReport, IncompleteReplica, Quorums } from "./completeness.js";
-import { type Goals, judge, quorumsInEffect, type ReplicaSetMembers, Reports } from "./completeness-judge.js";
-import type { ClusterView, PartitionInfo, TopicInfo } from "./view.js";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import { Backoff } from "../../base/retry.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
+import { filterSliced, runSliced, type Sliced, scan } from "../../base/scheduler/sliced.ts";
+import { delay } from "../../base/waiting.ts";
+import { scanPartitions } from "./all-topics.ts";
+import type { CompletenessReport, IncompleteReplica, Quorums } from "./completeness.ts";
+import { type Goals, judge, quorumsInEffect, type ReplicaSetMembers, Reports } from "./completeness-judge.ts";
+import type { ClusterView, PartitionInfo, TopicInfo } from "./view.ts";
 
 export interface Completeness {
   readonly incomplete: readonly IncompleteReplica[];

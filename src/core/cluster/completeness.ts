@@ -11,7 +11,7 @@
  * when a voter may become the leader (`transfer-leader.ts`).
  */
 
-import type { ReplicaCondition } from "../../base/cluster/replica-condition.js";
+import type { ReplicaCondition } from "../../base/cluster/replica-condition.ts";
 import {
   indexPlus,
   type LogIndex,
@@ -20,10 +20,10 @@ import {
   type ReplicaId,
   type ReplicaSetId,
   type Term,
-} from "../../base/ids.js";
-import { type Sliced, scan } from "../../base/scheduler/sliced.js";
-import type { ParkedReplica, Replica, ReplicaManager } from "../replica/replica-ports.js";
-import type { TargetConfiguration } from "./metadata/metadata-state.js";
+} from "../../base/ids.ts";
+import { type Sliced, scan } from "../../base/scheduler/sliced.ts";
+import type { ParkedReplica, Replica, ReplicaManager } from "../replica/replica-ports.ts";
+import type { TargetConfiguration } from "./metadata/metadata-state.ts";
 
 /** An estimated number of records and their size. */
 export interface Amount {

@@ -1,5 +1,5 @@
-import type { DiskHealth } from "../../base/cluster/disk-health.js";
-import type { NodeId } from "../../base/ids.js";
+import type { DiskHealth } from "../../base/cluster/disk-health.ts";
+import type { NodeId } from "../../base/ids.ts";
 
 /** The health that each broker has announced for its disk. */
 export class DiskHealths {

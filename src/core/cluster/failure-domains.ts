@@ -1,6 +1,6 @@
 /** Which brokers fail together: those of one machine, and less often those of one rack. */
-import { limits } from "../../base/limits.js";
-import type { BrokerInfo } from "./view.js";
+import { limits } from "../../base/limits.ts";
+import type { BrokerInfo } from "./view.ts";
 
 export type Located = Pick<BrokerInfo, "nodeId" | "machine">;
 

@@ -1,8 +1,8 @@
-import { toQuireError } from "../../base/errors.js";
-import { periodically } from "../../base/periodically.js";
-import type { Clock, ClusterTime, Logger, Timer } from "../../base/ports.js";
-import type { Replica } from "../replica/replica-ports.js";
-import type { GroupsAdmin, GroupsView } from "./group-info.js";
+import { toQuireError } from "../../base/errors.ts";
+import { periodically } from "../../base/periodically.ts";
+import type { Clock, ClusterTime, Logger, Timer } from "../../base/ports.ts";
+import type { Replica } from "../replica/replica-ports.ts";
+import type { GroupsAdmin, GroupsView } from "./group-info.ts";
 
 export interface GroupExpiryOptions {
   readonly groups: GroupsView;

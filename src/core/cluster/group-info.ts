@@ -3,9 +3,9 @@
  * another broker needs to become a group's coordinator immediately. Committed offsets are stored in the partitions,
  * because they change too often for the metadata.
  */
-import { QuireError } from "../../base/errors.js";
-import type { Filter } from "../../base/filters/filter.js";
-import type { NodeId, ReplicaSetId } from "../../base/ids.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Filter } from "../../base/filters/filter.ts";
+import type { NodeId, ReplicaSetId } from "../../base/ids.ts";
 
 export type AssignmentStrategy = "range" | "uniform" | "sticky";
 

@@ -1,5 +1,5 @@
-import type { NodeId } from "../../base/ids.js";
-import type { ClusterView } from "./view.js";
+import type { NodeId } from "../../base/ids.ts";
+import type { ClusterView } from "./view.ts";
 
 export type HealthView = Pick<ClusterView, "brokers" | "isAlive" | "diskHealthOf" | "linkHealthOf">;
 

@@ -1,9 +1,9 @@
-import { toQuireError } from "../../base/errors.js";
-import type { NodeId, ReplicaSetId } from "../../base/ids.js";
-import type { Clock, Logger, Timer } from "../../base/ports.js";
-import { isFit } from "./is-avoided.js";
-import type { LocalView } from "./local-view.js";
-import type { TopicPartition } from "./view.js";
+import { toQuireError } from "../../base/errors.ts";
+import type { NodeId, ReplicaSetId } from "../../base/ids.ts";
+import type { Clock, Logger, Timer } from "../../base/ports.ts";
+import { isFit } from "./is-avoided.ts";
+import type { LocalView } from "./local-view.ts";
+import type { TopicPartition } from "./view.ts";
 
 export interface BalancerSettings {
   /** The time between two checks while a partition is not led by its preferred broker. */

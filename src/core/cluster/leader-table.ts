@@ -1,6 +1,6 @@
-import type { NodeId, ReplicaSetId, Term } from "../../base/ids.js";
-import type { Replica } from "../replica/replica-ports.js";
-import type { Leadership, PartitionLeader } from "./view.js";
+import type { NodeId, ReplicaSetId, Term } from "../../base/ids.ts";
+import type { Replica } from "../replica/replica-ports.ts";
+import type { Leadership, PartitionLeader } from "./view.ts";
 
 export type OwnRole = Pick<Replica, "replicaSetId" | "role" | "serving" | "term" | "leader" | "failure">;
 

@@ -1,12 +1,12 @@
-import { toQuireError } from "../../base/errors.js";
-import { METADATA_REPLICA_SET, type NodeId } from "../../base/ids.js";
-import type { Clock, Logger } from "../../base/ports.js";
-import type { Replica } from "../replica/replica-ports.js";
-import { handOver } from "./controller/transfer-leader.js";
-import { isFit } from "./is-avoided.js";
-import type { LocalView } from "./local-view.js";
-import { takersFromDrained, takersFromPartlyLinked, takersFromSick } from "./takers.js";
-import { WorkQueue } from "./work-queue.js";
+import { toQuireError } from "../../base/errors.ts";
+import { METADATA_REPLICA_SET, type NodeId } from "../../base/ids.ts";
+import type { Clock, Logger } from "../../base/ports.ts";
+import type { Replica } from "../replica/replica-ports.ts";
+import { handOver } from "./controller/transfer-leader.ts";
+import { isFit } from "./is-avoided.ts";
+import type { LocalView } from "./local-view.ts";
+import { takersFromDrained, takersFromPartlyLinked, takersFromSick } from "./takers.ts";
+import { WorkQueue } from "./work-queue.ts";
 
 /** The disk of this broker. */
 export interface OwnDisk {

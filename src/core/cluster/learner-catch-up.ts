@@ -1,5 +1,5 @@
-import type { LogIndex, ReplicaId, ReplicaSetId } from "../../base/ids.js";
-import type { Replica } from "../replica/replica-ports.js";
+import type { LogIndex, ReplicaId, ReplicaSetId } from "../../base/ids.ts";
+import type { Replica } from "../replica/replica-ports.ts";
 
 interface Round {
   /** The log index of the leader's last entry when the round began. */

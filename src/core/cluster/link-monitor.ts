@@ -1,7 +1,7 @@
-import { judgeLinks, type LinkHealth, type LinkReport } from "../../base/cluster/link-health.js";
-import type { NodeId } from "../../base/ids.js";
-import type { Clock, Logger, Timer } from "../../base/ports.js";
-import type { LocalView } from "./local-view.js";
+import { judgeLinks, type LinkHealth, type LinkReport } from "../../base/cluster/link-health.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { Clock, Logger, Timer } from "../../base/ports.ts";
+import type { LocalView } from "./local-view.ts";
 
 export interface LinkMonitorOptions {
   readonly view: Pick<LocalView, "self" | "brokers" | "isAlive" | "linkHealthOf" | "onLinkHealth" | "watch">;

@@ -1,5 +1,5 @@
-import type { NodeId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
+import type { NodeId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
 
 interface Link {
   readonly incarnation: string;

@@ -1,10 +1,10 @@
-import type { AccessRule, Quota } from "../../base/access/access.js";
-import type { Author } from "../../base/access/authors.js";
-import type { FormerUser, IdentityView, StoredUser } from "./access-info.js";
-import type { Access } from "./metadata/access.js";
-import type { MetadataChange } from "./metadata/metadata-change.js";
-import type { Topics } from "./metadata/topics.js";
-import { SourceTopics } from "./source-topics.js";
+import type { AccessRule, Quota } from "../../base/access/access.ts";
+import type { Author } from "../../base/access/authors.ts";
+import type { FormerUser, IdentityView, StoredUser } from "./access-info.ts";
+import type { Access } from "./metadata/access.ts";
+import type { MetadataChange } from "./metadata/metadata-change.ts";
+import type { Topics } from "./metadata/topics.ts";
+import { SourceTopics } from "./source-topics.ts";
 
 /** The parts of `MetadataMachine` that `LocalAccess` needs. */
 interface AccessSource {

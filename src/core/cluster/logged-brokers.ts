@@ -1,10 +1,10 @@
-import { decodeListeners } from "../../base/cluster/listener-addresses.js";
-import { indexPlus } from "../../base/ids.js";
-import { MIB } from "../../base/limits.js";
-import { EntryKind, type Replica } from "../replica/replica-ports.js";
-import type { StoredBroker } from "./metadata/brokers.js";
-import { decodeCommand } from "./metadata/metadata-command.js";
-import type { BrokerInfo } from "./view.js";
+import { decodeListeners } from "../../base/cluster/listener-addresses.ts";
+import { indexPlus } from "../../base/ids.ts";
+import { MIB } from "../../base/limits.ts";
+import { EntryKind, type Replica } from "../replica/replica-ports.ts";
+import type { StoredBroker } from "./metadata/brokers.ts";
+import { decodeCommand } from "./metadata/metadata-command.ts";
+import type { BrokerInfo } from "./view.ts";
 
 const READ_BYTES_MAX = MIB;
 const REGISTRATION = Buffer.from('"register-broker"');

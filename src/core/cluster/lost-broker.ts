@@ -1,5 +1,5 @@
 /** A broker that a recovery has declared lost stays in the metadata, with an incarnation that no disk has. */
-import type { BrokerInfo } from "./view.js";
+import type { BrokerInfo } from "./view.ts";
 
 const PREFIX = "lost-";
 

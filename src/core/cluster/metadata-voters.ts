@@ -2,10 +2,10 @@
  * Decides which brokers vote on the cluster metadata. The function is pure. `broker-changes.ts` stores its decision.
  */
 
-import type { NodeId } from "../../base/ids.js";
-import { majority } from "../../base/topics/quorum-settings.js";
-import { countMachines, machineOf } from "./failure-domains.js";
-import type { BrokerInfo } from "./view.js";
+import type { NodeId } from "../../base/ids.ts";
+import { majority } from "../../base/topics/quorum-settings.ts";
+import { countMachines, machineOf } from "./failure-domains.ts";
+import type { BrokerInfo } from "./view.ts";
 
 export interface VoterCandidate extends Pick<BrokerInfo, "nodeId" | "rack" | "machine" | "state" | "successor"> {
   readonly isAlive: boolean;

@@ -1,6 +1,6 @@
 /** The port through which partitions are moved to other brokers. */
-import type { NodeId } from "../../base/ids.js";
-import type { TopicPartition } from "./view.js";
+import type { NodeId } from "../../base/ids.ts";
+import type { TopicPartition } from "./view.ts";
 
 export interface MoveRequest extends TopicPartition {
   /** If set, the move is refused for a later topic of the same name. */

@@ -1,6 +1,6 @@
-import type { NodeId } from "../../base/ids.js";
-import type { IncompleteReplica } from "./completeness.js";
-import type { CompletenessSurvey } from "./completeness-survey.js";
+import type { NodeId } from "../../base/ids.ts";
+import type { IncompleteReplica } from "./completeness.ts";
+import type { CompletenessSurvey } from "./completeness-survey.ts";
 
 export interface OwnCompletenessOptions {
   readonly self: NodeId;

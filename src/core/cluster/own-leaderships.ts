@@ -1,7 +1,7 @@
-import type { ReplicaSetId, Term } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import type { Replica } from "../replica/replica-ports.js";
-import type { Leadership } from "./view.js";
+import type { ReplicaSetId, Term } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { Replica } from "../replica/replica-ports.ts";
+import type { Leadership } from "./view.ts";
 
 /**
  * The replica sets that this broker leads. All changes within one turn of the event loop are announced to the other

@@ -1,6 +1,6 @@
-import type { NodeId, ReplicaSetId, Term } from "../../base/ids.js";
-import { type HealthView, isFit } from "./is-avoided.js";
-import type { ClusterView, Leadership, PartitionLeader } from "./view.js";
+import type { NodeId, ReplicaSetId, Term } from "../../base/ids.ts";
+import { type HealthView, isFit } from "./is-avoided.ts";
+import type { ClusterView, Leadership, PartitionLeader } from "./view.ts";
 
 type View = HealthView & Pick<ClusterView, "broker" | "partitionOf">;
 

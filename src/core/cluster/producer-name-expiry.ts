@@ -1,10 +1,10 @@
-import { toQuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import type { Clock, ClusterTime, Logger, Moment, Timer } from "../../base/ports.js";
-import type { Replica } from "../replica/replica-ports.js";
-import type { ProducerNamesAdmin } from "./controller/producers-admin.js";
-import type { MetadataSections } from "./metadata/metadata-sections.js";
-import type { ProducerUses } from "./producer-uses.js";
+import { toQuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import type { Clock, ClusterTime, Logger, Moment, Timer } from "../../base/ports.ts";
+import type { Replica } from "../replica/replica-ports.ts";
+import type { ProducerNamesAdmin } from "./controller/producers-admin.ts";
+import type { MetadataSections } from "./metadata/metadata-sections.ts";
+import type { ProducerUses } from "./producer-uses.ts";
 
 export interface ProducerNameExpiryOptions {
   readonly sections: () => Pick<MetadataSections, "featureLevel" | "producers">;

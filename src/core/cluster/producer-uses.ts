@@ -1,4 +1,4 @@
-import type { NamedProducer, Producers } from "./metadata/producers.js";
+import type { NamedProducer, Producers } from "./metadata/producers.ts";
 
 /** The named producers that have used this broker since `ProducerNameExpiry` last collected them. */
 export class ProducerUses {

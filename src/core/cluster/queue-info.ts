@@ -3,14 +3,14 @@
  * the partitions.
  */
 
-import type { Authored, Authors } from "../../base/access/authors.js";
-import type { Abandoning } from "../../base/queues/abandonment-rules.js";
-import type { QueueSettings } from "../../base/queues/queue-settings.js";
-import type { Recurrence } from "../../base/queues/recurrence.js";
-import type { MissedOccurrences, ScheduleOverlap } from "../../base/queues/schedule-rules.js";
-import type { ServedQueue } from "../../base/queues/served-queue.js";
-import type { ShareSettings, ShareSettingsChange } from "../../base/queues/share-settings.js";
-import type { Leadership } from "../replica/replica-ports.js";
+import type { Authored, Authors } from "../../base/access/authors.ts";
+import type { Abandoning } from "../../base/queues/abandonment-rules.ts";
+import type { QueueSettings } from "../../base/queues/queue-settings.ts";
+import type { Recurrence } from "../../base/queues/recurrence.ts";
+import type { MissedOccurrences, ScheduleOverlap } from "../../base/queues/schedule-rules.ts";
+import type { ServedQueue } from "../../base/queues/served-queue.ts";
+import type { ShareSettings, ShareSettingsChange } from "../../base/queues/share-settings.ts";
+import type { Leadership } from "../replica/replica-ports.ts";
 
 export interface QueueGroupInfo {
   /** Groups and schedules share one counter for ids. No id is used twice. */

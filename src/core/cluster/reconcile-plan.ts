@@ -2,10 +2,10 @@
  * Decides whether a broker starts or removes a replica, and how the configuration of a replica set changes. The
  * functions are pure. `reconciler.ts` carries out their decisions.
  */
-import type { NodeId, ReplicaId } from "../../base/ids.js";
-import { limits } from "../../base/limits.js";
-import type { Configuration, Member } from "../replica/replica-ports.js";
-import type { TargetConfiguration } from "./metadata/metadata-state.js";
+import type { NodeId, ReplicaId } from "../../base/ids.ts";
+import { limits } from "../../base/limits.ts";
+import type { Configuration, Member } from "../replica/replica-ports.ts";
+import type { TargetConfiguration } from "./metadata/metadata-state.ts";
 
 export interface ReplicaSituation {
   /** The replica that the metadata assigns to this broker; undefined if there is none. */

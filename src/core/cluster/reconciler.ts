@@ -1,9 +1,9 @@
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
-import type { Clock, Logger } from "../../base/ports.js";
-import type { Scheduler } from "../../base/scheduler/scheduler.js";
-import { limitedSegmentAgeOf } from "../../base/topics/cleanup.js";
-import { isInternalTopic, staggeredShare } from "../../base/topics/coordinator-topic.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.ts";
+import type { Clock, Logger } from "../../base/ports.ts";
+import type { Scheduler } from "../../base/scheduler/scheduler.ts";
+import { limitedSegmentAgeOf } from "../../base/topics/cleanup.ts";
+import { isInternalTopic, staggeredShare } from "../../base/topics/coordinator-topic.ts";
 import type {
   Configuration,
   LogSettings,
@@ -12,18 +12,18 @@ import type {
   Replica,
   ReplicaManager,
   ReplicaRecord,
-} from "../replica/replica-ports.js";
-import { handOver } from "./controller/transfer-leader.js";
-import { LearnerCatchUp } from "./learner-catch-up.js";
-import { isLost } from "./lost-broker.js";
-import type { MetadataChange } from "./metadata/metadata-change.js";
-import type { MetadataMachine } from "./metadata/metadata-machine.js";
-import type { TargetConfiguration } from "./metadata/metadata-state.js";
-import { everyReplica } from "./metadata/partition-move.js";
-import { ownsTopic } from "./queue-info.js";
-import { planConfiguration, planExit, planReplica } from "./reconcile-plan.js";
-import { ReplicaRemovals } from "./replica-removals.js";
-import { WorkQueue } from "./work-queue.js";
+} from "../replica/replica-ports.ts";
+import { handOver } from "./controller/transfer-leader.ts";
+import { LearnerCatchUp } from "./learner-catch-up.ts";
+import { isLost } from "./lost-broker.ts";
+import type { MetadataChange } from "./metadata/metadata-change.ts";
+import type { MetadataMachine } from "./metadata/metadata-machine.ts";
+import type { TargetConfiguration } from "./metadata/metadata-state.ts";
+import { everyReplica } from "./metadata/partition-move.ts";
+import { ownsTopic } from "./queue-info.ts";
+import { planConfiguration, planExit, planReplica } from "./reconcile-plan.ts";
+import { ReplicaRemovals } from "./replica-removals.ts";
+import { WorkQueue } from "./work-queue.ts";
 
 export interface ReconcilerOptions {
   readonly self: NodeId;

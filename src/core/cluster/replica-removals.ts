@@ -1,7 +1,7 @@
-import type { ReplicaSetId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import type { BackgroundLane } from "../../base/scheduler/scheduler.js";
-import { WorkQueue } from "./work-queue.js";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { BackgroundLane } from "../../base/scheduler/scheduler.ts";
+import { WorkQueue } from "./work-queue.ts";
 
 interface ReplicaRemovalsOptions {
   readonly lane: BackgroundLane;

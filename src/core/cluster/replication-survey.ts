@@ -1,11 +1,11 @@
-import { type LogIndex, METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import { type Sliced, scan } from "../../base/scheduler/sliced.js";
-import type { ParkedRows, Replica } from "../replica/replica-ports.js";
-import { allTopics } from "./all-topics.js";
-import { type Amount, copiedAfter, estimateAfter } from "./completeness.js";
-import { shownLeader, standsIn } from "./shown-leader.js";
-import type { ClusterView } from "./view.js";
+import { type LogIndex, METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import { type Sliced, scan } from "../../base/scheduler/sliced.ts";
+import type { ParkedRows, Replica } from "../replica/replica-ports.ts";
+import { allTopics } from "./all-topics.ts";
+import { type Amount, copiedAfter, estimateAfter } from "./completeness.ts";
+import { shownLeader, standsIn } from "./shown-leader.ts";
+import type { ClusterView } from "./view.ts";
 
 export interface ReplicationState {
   /** The number of partitions that this broker leads. */

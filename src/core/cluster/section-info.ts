@@ -1,5 +1,5 @@
-import type { CommandOf, ResultOf, SectionKey } from "./metadata/section-key.js";
-import type { TopicSettings } from "./view.js";
+import type { CommandOf, ResultOf, SectionKey } from "./metadata/section-key.ts";
+import type { TopicSettings } from "./view.ts";
 
 /**
  * Lets a protocol change its section of the cluster metadata. `ClusterAdmin` names the errors of a broker that is not

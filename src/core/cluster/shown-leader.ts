@@ -1,5 +1,5 @@
-import type { ReplicaSetId } from "../../base/ids.js";
-import type { ClusterView, PartitionLeader } from "./view.js";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import type { ClusterView, PartitionLeader } from "./view.ts";
 
 /** Returns the broker that clients, lists and metrics take for the leader: the leader, or else the stand-in. */
 export const shownLeader = (

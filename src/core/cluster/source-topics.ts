@@ -1,8 +1,8 @@
-import { limits } from "../../base/limits.js";
-import { targetOf } from "../../base/topics/companion-topic.js";
-import { directSourcesOf } from "../../base/topics/source-topics.js";
-import type { MetadataChange } from "./metadata/metadata-change.js";
-import type { TopicInfo } from "./view.js";
+import { limits } from "../../base/limits.ts";
+import { targetOf } from "../../base/topics/companion-topic.ts";
+import { directSourcesOf } from "../../base/topics/source-topics.ts";
+import type { MetadataChange } from "./metadata/metadata-change.ts";
+import type { TopicInfo } from "./view.ts";
 
 const NO_SOURCES: readonly string[] = [];
 

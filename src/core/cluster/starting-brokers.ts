@@ -1,8 +1,8 @@
-import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import type { NodeId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import { allTopics } from "./all-topics.js";
-import type { LocalView } from "./local-view.js";
+import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import { allTopics } from "./all-topics.ts";
+import type { LocalView } from "./local-view.ts";
 
 export interface StartingBrokersOptions {
   readonly view: LocalView;

@@ -1,6 +1,6 @@
-import type { ReplicaSetId } from "../../base/ids.js";
-import type { Claim, Seed } from "../../base/topics/stored-topics.js";
-import type { TopicInfo } from "./view.js";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import type { Claim, Seed } from "../../base/topics/stored-topics.ts";
+import type { TopicInfo } from "./view.ts";
 
 /** What the cluster metadata says about the object store. */
 export interface StoreNotes {

@@ -1,11 +1,11 @@
 /** Decides which brokers may take a leadership from a broker that is drained, or has a sick disk or a broken link. */
 
-import { isWritable } from "../../base/cluster/disk-health.js";
-import { features, supports } from "../../base/feature-level.js";
-import type { NodeId } from "../../base/ids.js";
-import type { Configuration, QuorumSet } from "../replica/replica-ports.js";
-import { isFit } from "./is-avoided.js";
-import type { ClusterView } from "./view.js";
+import { isWritable } from "../../base/cluster/disk-health.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { Configuration, QuorumSet } from "../replica/replica-ports.ts";
+import { isFit } from "./is-avoided.ts";
+import type { ClusterView } from "./view.ts";
 
 type View = Pick<ClusterView, "self" | "broker" | "isAlive" | "diskHealthOf" | "linkHealthOf" | "featureLevelOf">;
 

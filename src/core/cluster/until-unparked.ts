@@ -1,8 +1,8 @@
-import { groupBy } from "../../base/algorithms/group-by.js";
-import type { ReplicaSetId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import { standsIn } from "./shown-leader.js";
-import type { ClusterView, TopicPartition } from "./view.js";
+import { groupBy } from "../../base/algorithms/group-by.ts";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import { standsIn } from "./shown-leader.ts";
+import type { ClusterView, TopicPartition } from "./view.ts";
 
 /** An election among open replicas takes milliseconds. After this time, a request meets the usual refusals. */
 const WAIT_MS_MAX = 2_000;

@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
-import type { AccessRule } from "../../base/access/access.js";
-import { sortedJson } from "../../base/sorted-json.js";
-import type { StoredUser } from "./access-info.js";
-import { ruleKey } from "./metadata/rule-table.js";
+import type { AccessRule } from "../../base/access/access.ts";
+import { sortedJson } from "../../base/sorted-json.ts";
+import type { StoredUser } from "./access-info.ts";
+import { ruleKey } from "./metadata/rule-table.ts";
 
 /** Identifies a user with its notes and its own rules. Replicas compare it, so it must never change. */
 export const userDigest = ({ id, notes = {} }: StoredUser, rules: readonly AccessRule[]): string =>

@@ -1,7 +1,7 @@
-import { SetsByKey } from "../../base/algorithms/sets-by-key.js";
-import type { ReplicaSetId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import type { ViewChange } from "./view.js";
+import { SetsByKey } from "../../base/algorithms/sets-by-key.ts";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { ViewChange } from "./view.ts";
 
 type Watcher = (change: ViewChange) => void;
 

@@ -4,17 +4,17 @@
  * term wins.
  */
 
-import type { DiskHealth } from "../../base/cluster/disk-health.js";
-import type { LinkHealth } from "../../base/cluster/link-health.js";
-import type { AddressByProtocol } from "../../base/cluster/listener-addresses.js";
-import type { NodeId, ReplicaId, ReplicaSetId, Term } from "../../base/ids.js";
-import type { Cleanup } from "../../base/topics/cleanup.js";
-import type { Growth } from "../../base/topics/growth.js";
-import type { KafkaConfigs } from "../../base/topics/kafka-configs.js";
-import type { TieringSettings } from "../../base/topics/tiering.js";
-import type { IdentityView } from "./access-info.js";
-import type { MetadataChange } from "./metadata/metadata-change.js";
-import type { SectionField, SectionKey, TopicQueue } from "./metadata/section-key.js";
+import type { DiskHealth } from "../../base/cluster/disk-health.ts";
+import type { LinkHealth } from "../../base/cluster/link-health.ts";
+import type { AddressByProtocol } from "../../base/cluster/listener-addresses.ts";
+import type { NodeId, ReplicaId, ReplicaSetId, Term } from "../../base/ids.ts";
+import type { Cleanup } from "../../base/topics/cleanup.ts";
+import type { Growth } from "../../base/topics/growth.ts";
+import type { KafkaConfigs } from "../../base/topics/kafka-configs.ts";
+import type { TieringSettings } from "../../base/topics/tiering.ts";
+import type { IdentityView } from "./access-info.ts";
+import type { MetadataChange } from "./metadata/metadata-change.ts";
+import type { SectionField, SectionKey, TopicQueue } from "./metadata/section-key.ts";
 
 export interface BrokerInfo {
   readonly nodeId: NodeId;

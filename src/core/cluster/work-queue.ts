@@ -1,6 +1,6 @@
-import { Fifo } from "../../base/algorithms/fifo.js";
-import type { Clock, Timer } from "../../base/ports.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
 
 export interface WorkQueueOptions<Key> {
   readonly clock: Clock;

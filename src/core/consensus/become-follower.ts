@@ -1,8 +1,8 @@
-import { assert } from "../../base/assert.js";
-import { logIndex, type ReplicaId, type Term } from "../../base/ids.js";
-import { restartElectionTimer } from "./election-timer.js";
-import { announceRole, type State, setTicking, termOf } from "./state.js";
-import type { Member } from "./types.js";
+import { assert } from "../../base/assert.ts";
+import { logIndex, type ReplicaId, type Term } from "../../base/ids.ts";
+import { restartElectionTimer } from "./election-timer.ts";
+import { announceRole, type State, setTicking, termOf } from "./state.ts";
+import type { Member } from "./types.ts";
 
 export interface FollowOptions {
   /** The new term, not lower than the current one. A higher term clears the vote. */

@@ -3,13 +3,13 @@
  * term. In the election itself, the candidate has its own vote on disk before it requests the votes of others (safety
  * rules 2 and 5).
  */
-import { type Term, term } from "../../base/ids.js";
-import { adoptTerm, forgetFormerLeader } from "./become-follower.js";
-import { extendForTransfer, restartElectionTimer } from "./election-timer.js";
-import { becomeLeader } from "./leader.js";
-import { hasQuorum } from "./quorum.js";
-import { announceRole, isPromotable, isSaved, type State, sendToVoters, termOf } from "./state.js";
-import type { Member, Message, Role } from "./types.js";
+import { type Term, term } from "../../base/ids.ts";
+import { adoptTerm, forgetFormerLeader } from "./become-follower.ts";
+import { extendForTransfer, restartElectionTimer } from "./election-timer.ts";
+import { becomeLeader } from "./leader.ts";
+import { hasQuorum } from "./quorum.ts";
+import { announceRole, isPromotable, isSaved, type State, sendToVoters, termOf } from "./state.ts";
+import type { Member, Message, Role } from "./types.ts";
 
 type PreVoteReply = Extract<Message, { kind: "pre-vote-reply" }>;
 type VoteReply = Extract<Message, { kind: "vote-reply" }>;

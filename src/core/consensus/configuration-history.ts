@@ -1,8 +1,8 @@
-import { assert } from "../../base/assert.js";
-import type { LogIndex, ReplicaId } from "../../base/ids.js";
-import { includes, isVoterOf, membersOf } from "./configuration.js";
-import { everySet } from "./quorum.js";
-import type { Configuration, Member } from "./types.js";
+import { assert } from "../../base/assert.ts";
+import type { LogIndex, ReplicaId } from "../../base/ids.ts";
+import { includes, isVoterOf, membersOf } from "./configuration.ts";
+import { everySet } from "./quorum.ts";
+import type { Configuration, Member } from "./types.ts";
 
 interface LoggedConfiguration {
   readonly index: LogIndex;

@@ -1,9 +1,9 @@
 /** Compares configurations, and plans the steps from one to another. */
-import { assert } from "../../base/assert.js";
-import type { ReplicaId } from "../../base/ids.js";
-import { quorumProblem } from "../../base/topics/quorum-settings.js";
-import { everySet } from "./quorum.js";
-import type { Configuration, Member, QuorumSet } from "./types.js";
+import { assert } from "../../base/assert.ts";
+import type { ReplicaId } from "../../base/ids.ts";
+import { quorumProblem } from "../../base/topics/quorum-settings.ts";
+import { everySet } from "./quorum.ts";
+import type { Configuration, Member, QuorumSet } from "./types.ts";
 
 /**
  * Returns the configuration that the leader must propose first to reach `target` (safety rule 6). If voters, W and R

@@ -2,15 +2,15 @@
  * The consensus core of one replica. `types.ts` defines its events and effects, and `README.md` lists the functions
  * that keep each safety rule.
  */
-import { assert } from "../../base/assert.js";
-import type { LogIndex, ReplicaId, Term } from "../../base/ids.js";
-import { restartElectionTimer } from "./election-timer.js";
-import { agreedIndex } from "./follower.js";
-import { handleEvent } from "./handle-event.js";
-import { isCampaignDue } from "./leader-failure.js";
-import { countVoters } from "./quorum.js";
-import { matchOf } from "./replication.js";
-import { createState, isCurrent, isInStep, isServing, type State, termOf } from "./state.js";
+import { assert } from "../../base/assert.ts";
+import type { LogIndex, ReplicaId, Term } from "../../base/ids.ts";
+import { restartElectionTimer } from "./election-timer.ts";
+import { agreedIndex } from "./follower.ts";
+import { handleEvent } from "./handle-event.ts";
+import { isCampaignDue } from "./leader-failure.ts";
+import { countVoters } from "./quorum.ts";
+import { matchOf } from "./replication.ts";
+import { createState, isCurrent, isInStep, isServing, type State, termOf } from "./state.ts";
 import type {
   Configuration,
   CoreOptions,
@@ -23,7 +23,7 @@ import type {
   Member,
   MemberProgress,
   Role,
-} from "./types.js";
+} from "./types.ts";
 
 export interface Core<P = unknown> {
   /** Handles one event. Returns the effects, which must be carried out in the order given. */

@@ -42,15 +42,15 @@
  * later change led to a configuration in one of the replies, and the sender of that reply has the entry as well: a
  * joint configuration contains both values of W, and is left only after it has committed. (`test/model` checks this.)
  */
-import { logIndex, type ReplicaId, term } from "../../base/ids.js";
-import { adoptTerm } from "./become-follower.js";
-import { hasSameQuorums, hasSameVoters, isVoterOf } from "./configuration.js";
-import { shieldsLeader } from "./election-timer.js";
-import { onTermReply, queryTerms, type Tail } from "./forgotten-terms.js";
-import { compareLogs } from "./log-view.js";
-import { countVoters, everySet } from "./quorum.js";
-import { type DoubtState, isSaved, type State, send, sendToVoters, type TailReply, termOf } from "./state.js";
-import type { Configuration, LogPosition, Member, Message, QuorumSet } from "./types.js";
+import { logIndex, type ReplicaId, term } from "../../base/ids.ts";
+import { adoptTerm } from "./become-follower.ts";
+import { hasSameQuorums, hasSameVoters, isVoterOf } from "./configuration.ts";
+import { shieldsLeader } from "./election-timer.ts";
+import { onTermReply, queryTerms, type Tail } from "./forgotten-terms.ts";
+import { compareLogs } from "./log-view.ts";
+import { countVoters, everySet } from "./quorum.ts";
+import { type DoubtState, isSaved, type State, send, sendToVoters, type TailReply, termOf } from "./state.ts";
+import type { Configuration, LogPosition, Member, Message, QuorumSet } from "./types.ts";
 
 type TailQuery = Extract<Message, { kind: "tail-query" }>;
 

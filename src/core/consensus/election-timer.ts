@@ -1,5 +1,5 @@
 /** The time until a replica starts an election, and the protection of a working leader from elections. */
-import { type State, termOf } from "./state.js";
+import { type State, termOf } from "./state.ts";
 
 /**
  * The number of additional election timeouts that other replicas wait for the preferred leader of a new replica set.

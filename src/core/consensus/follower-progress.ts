@@ -1,7 +1,7 @@
-import { Fifo } from "../../base/algorithms/fifo.js";
-import { assert } from "../../base/assert.js";
-import { indexPlus, type LogIndex, logIndex } from "../../base/ids.js";
-import type { CoreOptions, Member } from "./types.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import { assert } from "../../base/assert.ts";
+import { indexPlus, type LogIndex, logIndex } from "../../base/ids.ts";
+import type { CoreOptions, Member } from "./types.ts";
 
 /**
  * One member's log as the leader knows it, and the messages in flight to the member (after etcd-io/raft, `tracker/`).

@@ -1,10 +1,10 @@
 /** How a follower or learner stores its leader's entries, and acknowledges those that are on disk. */
-import { assert } from "../../base/assert.js";
-import { indexPlus, type LogIndex, logIndex } from "../../base/ids.js";
-import { becomeFollower } from "./become-follower.js";
-import { startElection } from "./candidate.js";
-import { queryLeaderSoon, tryToEndDoubt } from "./doubt.js";
-import { onLeaderContact } from "./election-timer.js";
+import { assert } from "../../base/assert.ts";
+import { indexPlus, type LogIndex, logIndex } from "../../base/ids.ts";
+import { becomeFollower } from "./become-follower.ts";
+import { startElection } from "./candidate.ts";
+import { queryLeaderSoon, tryToEndDoubt } from "./doubt.ts";
+import { onLeaderContact } from "./election-timer.ts";
 import {
   announceConfiguration,
   commitThrough,
@@ -14,8 +14,8 @@ import {
   send,
   setTicking,
   termOf,
-} from "./state.js";
-import type { Entry, LogPosition, Member, Message, SnapshotMeta } from "./types.js";
+} from "./state.ts";
+import type { Entry, LogPosition, Member, Message, SnapshotMeta } from "./types.ts";
 
 type Append<P> = Extract<Message<P>, { kind: "append" }>;
 type Heartbeat = Extract<Message, { kind: "heartbeat" }>;

@@ -23,13 +23,13 @@
  * configuration has added D. That configuration commits on W of these voters, in T or later, and they then refuse every
  * candidate for which D has voted before.
  */
-import type { ReplicaId } from "../../base/ids.js";
-import { adoptTerm } from "./become-follower.js";
-import { isVoterOf, membersOf } from "./configuration.js";
-import { compareLogs } from "./log-view.js";
-import { countVoters, everySet, hasQuorum } from "./quorum.js";
-import { createDoubt, type DoubtState, type State, send, type TailReply, termOf } from "./state.js";
-import type { Configuration, Member } from "./types.js";
+import type { ReplicaId } from "../../base/ids.ts";
+import { adoptTerm } from "./become-follower.ts";
+import { isVoterOf, membersOf } from "./configuration.ts";
+import { compareLogs } from "./log-view.ts";
+import { countVoters, everySet, hasQuorum } from "./quorum.ts";
+import { createDoubt, type DoubtState, type State, send, type TailReply, termOf } from "./state.ts";
+import type { Configuration, Member } from "./types.ts";
 
 /** The end of a voter's log, the configuration in that log, and whether the log is whole. */
 export type Tail = Pick<TailReply, "last" | "configuration" | "log">;

@@ -1,10 +1,10 @@
-import { assert, unreachable } from "../../base/assert.js";
-import type { NodeId } from "../../base/ids.js";
-import { adoptTerm } from "./become-follower.js";
-import { onPreVoteReply, onVoteReply, requestVotes, tickCandidate } from "./candidate.js";
-import { onTailQuery, onTailReply, tickDoubt, tryToEndDoubt } from "./doubt.js";
-import { restartElectionTimer } from "./election-timer.js";
-import { acknowledge, onAppend, onHeartbeat, onSnapshot, onSnapshotInstalled, onTimeoutNow } from "./follower.js";
+import { assert, unreachable } from "../../base/assert.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { adoptTerm } from "./become-follower.ts";
+import { onPreVoteReply, onVoteReply, requestVotes, tickCandidate } from "./candidate.ts";
+import { onTailQuery, onTailReply, tickDoubt, tryToEndDoubt } from "./doubt.ts";
+import { restartElectionTimer } from "./election-timer.ts";
+import { acknowledge, onAppend, onHeartbeat, onSnapshot, onSnapshotInstalled, onTimeoutNow } from "./follower.ts";
 import {
   onAppendReply,
   onHeartbeatReply,
@@ -14,14 +14,14 @@ import {
   remindOfLeader,
   tickLeader,
   transfer,
-} from "./leader.js";
-import { onLeaderDown, onLeaderUp, tickFollower } from "./leader-failure.js";
-import { advanceCommit, propose, reconfigure } from "./leader-log.js";
-import { askForHeartbeat } from "./quiescence.js";
-import { onReplicated, onSnapshotSent } from "./replication.js";
-import { type State, termOf } from "./state.js";
-import type { Event, HardState, LogPosition, Member, Message } from "./types.js";
-import { onPreVote, onVote, sendVote } from "./voter.js";
+} from "./leader.ts";
+import { onLeaderDown, onLeaderUp, tickFollower } from "./leader-failure.ts";
+import { advanceCommit, propose, reconfigure } from "./leader-log.ts";
+import { askForHeartbeat } from "./quiescence.ts";
+import { onReplicated, onSnapshotSent } from "./replication.ts";
+import { type State, termOf } from "./state.ts";
+import type { Event, HardState, LogPosition, Member, Message } from "./types.ts";
+import { onPreVote, onVote, sendVote } from "./voter.ts";
 
 export function handleEvent<P>(state: State<P>, event: Event<P>): void {
   switch (event.kind) {

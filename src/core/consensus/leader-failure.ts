@@ -1,8 +1,8 @@
 /** How a follower notices that its leader has failed: by silence, or by a broken link to the leader's broker. */
-import type { NodeId, Term } from "../../base/ids.js";
-import { startPreVote } from "./candidate.js";
-import { onLeaderContact } from "./election-timer.js";
-import { announceRole, isPromotable, type State, setTicking, termOf } from "./state.js";
+import type { NodeId, Term } from "../../base/ids.ts";
+import { startPreVote } from "./candidate.ts";
+import { onLeaderContact } from "./election-timer.ts";
+import { announceRole, isPromotable, type State, setTicking, termOf } from "./state.ts";
 
 /**
  * Counts the ticks since the leader's last message. After the election timeout, starts a pre-vote or, if this replica

@@ -1,11 +1,11 @@
 /** How a leader appends entries to its log, and commits them. */
 
-import { becomeFollower } from "./become-follower.js";
-import { leaveJoint, planChange } from "./configuration.js";
-import { wakeUp } from "./quiescence.js";
-import { quorumIndex } from "./quorum.js";
-import { beginRound, endRound } from "./read-index.js";
-import { announceCommit, matchOf, replicateToAll, sendHeartbeats, trackMembers } from "./replication.js";
+import { becomeFollower } from "./become-follower.ts";
+import { leaveJoint, planChange } from "./configuration.ts";
+import { wakeUp } from "./quiescence.ts";
+import { quorumIndex } from "./quorum.ts";
+import { beginRound, endRound } from "./read-index.ts";
+import { announceCommit, matchOf, replicateToAll, sendHeartbeats, trackMembers } from "./replication.ts";
 import {
   announceConfiguration,
   commitThrough,
@@ -15,7 +15,7 @@ import {
   type State,
   send,
   termOf,
-} from "./state.js";
+} from "./state.ts";
 import {
   type Configuration,
   type Entry,
@@ -23,7 +23,7 @@ import {
   type Event,
   type LogPosition,
   type ProposalRefusal,
-} from "./types.js";
+} from "./types.ts";
 
 type Propose<P> = Extract<Event<P>, { kind: "propose" }>;
 type Reconfigure = Extract<Event, { kind: "reconfigure" }>;

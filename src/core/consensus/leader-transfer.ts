@@ -3,9 +3,9 @@
  * target up to date, and tells the target to start an election. If the leader has not been replaced after one election
  * timeout, it admits proposals again.
  */
-import type { ReplicaId } from "../../base/ids.js";
-import { type Leadership, type State, send, termOf } from "./state.js";
-import type { RequestId } from "./types.js";
+import type { ReplicaId } from "../../base/ids.ts";
+import { type Leadership, type State, send, termOf } from "./state.ts";
+import type { RequestId } from "./types.ts";
 
 /**
  * Begins a transfer. Refuses if another transfer is in progress, or if `to` is this leader, is down or silent, is in

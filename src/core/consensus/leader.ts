@@ -1,12 +1,12 @@
 /** How a leader begins its term, handles the replies of members, and steps down. */
-import { assert } from "../../base/assert.js";
-import { becomeFollower } from "./become-follower.js";
-import type { FollowerProgress } from "./follower-progress.js";
-import { advanceCommit, appendOwn } from "./leader-log.js";
-import { beginTransfer, giveUpTransfer, promptTarget, tickTransfer } from "./leader-transfer.js";
-import { hasLinksToQuorum, sleepWhenIdle, wakeUp } from "./quiescence.js";
-import { hasQuorum } from "./quorum.js";
-import { addRead, beginRound, endRound, tickRound } from "./read-index.js";
+import { assert } from "../../base/assert.ts";
+import { becomeFollower } from "./become-follower.ts";
+import type { FollowerProgress } from "./follower-progress.ts";
+import { advanceCommit, appendOwn } from "./leader-log.ts";
+import { beginTransfer, giveUpTransfer, promptTarget, tickTransfer } from "./leader-transfer.ts";
+import { hasLinksToQuorum, sleepWhenIdle, wakeUp } from "./quiescence.ts";
+import { hasQuorum } from "./quorum.ts";
+import { addRead, beginRound, endRound, tickRound } from "./read-index.ts";
 import {
   announceCommit,
   onAcknowledgement,
@@ -14,9 +14,9 @@ import {
   replicateToAll,
   sendHeartbeats,
   trackMembers,
-} from "./replication.js";
-import { announceRole, type Leadership, nextIndex, type State, termOf } from "./state.js";
-import { EntryKind, type Event, type Member, type Message } from "./types.js";
+} from "./replication.ts";
+import { announceRole, type Leadership, nextIndex, type State, termOf } from "./state.ts";
+import { EntryKind, type Event, type Member, type Message } from "./types.ts";
 
 type AppendReply = Extract<Message, { kind: "append-reply" }>;
 type HeartbeatReply = Extract<Message, { kind: "heartbeat-reply" }>;

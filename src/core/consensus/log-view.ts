@@ -1,6 +1,6 @@
-import { assert } from "../../base/assert.js";
-import { indexPlus, type LogIndex, logIndex, type Term } from "../../base/ids.js";
-import type { LogPosition, TermRun } from "./types.js";
+import { assert } from "../../base/assert.ts";
+import { indexPlus, type LogIndex, logIndex, type Term } from "../../base/ids.ts";
+import type { LogPosition, TermRun } from "./types.ts";
 
 /**
  * Compares two logs by their last entries: first the terms, then the log indexes (safety rule 4). Negative if `a` is

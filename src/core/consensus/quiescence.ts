@@ -8,9 +8,9 @@
  * Each request earns a replica set one idle tick, and it saves at most `quiesceTicks` of them. It sleeps when they are
  * used up, so its heartbeats never cost much more than its requests. With a fixed second, one record would cause forty.
  */
-import { hasQuorum } from "./quorum.js";
-import { type Leadership, type State, send, setTicking, termOf } from "./state.js";
-import type { Member } from "./types.js";
+import { hasQuorum } from "./quorum.ts";
+import { type Leadership, type State, send, setTicking, termOf } from "./state.ts";
+import type { Member } from "./types.ts";
 
 /** Puts the replica set to sleep if it has been idle for long enough and no work is left. */
 export function sleepWhenIdle<P>(state: State<P>, leadership: Leadership): void {

@@ -3,8 +3,8 @@
  * of voters and needs a quorum of each. `base/topics/quorum-settings.ts` checks which pairs of W and R are safe
  * (Howard, Flexible Paxos).
  */
-import { type LogIndex, logIndex, type ReplicaId } from "../../base/ids.js";
-import type { Configuration, QuorumSet } from "./types.js";
+import { type LogIndex, logIndex, type ReplicaId } from "../../base/ids.ts";
+import type { Configuration, QuorumSet } from "./types.ts";
 
 /**
  * `pre-vote` needs the larger of W and R, so that a replica that wins the election can also commit entries (safety rule

@@ -4,9 +4,9 @@
  * leader in this term. One round of confirmations serves all reads that were waiting when the round began. Heartbeats
  * and append messages carry the number of the round.
  */
-import { hasQuorum } from "./quorum.js";
-import { isServing, type Leadership, type State } from "./state.js";
-import type { RequestId } from "./types.js";
+import { hasQuorum } from "./quorum.ts";
+import { isServing, type Leadership, type State } from "./state.ts";
+import type { RequestId } from "./types.ts";
 
 /** The maximum number of reads that wait for the next round. Further reads fail immediately. */
 const READS_WAITING_MAX = 65_536;

@@ -1,9 +1,9 @@
 /** How a leader brings its members up to date: it sends them entries and snapshots, and handles their replies. */
-import { assert } from "../../base/assert.js";
-import { indexPlus, type LogIndex, logIndex, type ReplicaId } from "../../base/ids.js";
-import { FollowerProgress } from "./follower-progress.js";
-import { type Leadership, nextIndex, type State, send, termOf } from "./state.js";
-import type { Event, Message } from "./types.js";
+import { assert } from "../../base/assert.ts";
+import { indexPlus, type LogIndex, logIndex, type ReplicaId } from "../../base/ids.ts";
+import { FollowerProgress } from "./follower-progress.ts";
+import { type Leadership, nextIndex, type State, send, termOf } from "./state.ts";
+import type { Event, Message } from "./types.ts";
 
 type AppendReply = Extract<Message, { kind: "append-reply" }>;
 type Replicated = Extract<Event, { kind: "replicated" }>;

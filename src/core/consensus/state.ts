@@ -2,11 +2,11 @@
  * The state of one replica's core in one object. The functions in the other files read and change this object, and keep
  * no state of their own. The runner carries out the `effects` of a step in order.
  */
-import { assert } from "../../base/assert.js";
-import { indexPlus, type LogIndex, logIndex, type ReplicaId, type Term } from "../../base/ids.js";
-import { ConfigurationHistory } from "./configuration-history.js";
-import type { FollowerProgress } from "./follower-progress.js";
-import { LogView } from "./log-view.js";
+import { assert } from "../../base/assert.ts";
+import { indexPlus, type LogIndex, logIndex, type ReplicaId, type Term } from "../../base/ids.ts";
+import { ConfigurationHistory } from "./configuration-history.ts";
+import type { FollowerProgress } from "./follower-progress.ts";
+import { LogView } from "./log-view.ts";
 import type {
   CoreOptions,
   Doubt,
@@ -19,7 +19,7 @@ import type {
   RequestId,
   Role,
   SnapshotMeta,
-} from "./types.js";
+} from "./types.ts";
 
 /** The state that a follower keeps about the leader of its term. */
 export interface Following {

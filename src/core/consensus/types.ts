@@ -10,10 +10,10 @@
  * The safety rules that the comments cite are in `docs/reference/safety.md`.
  */
 
-import type { LogIndex, NodeId, ReplicaId, Term } from "../../base/ids.js";
-import type { EntryKindCode } from "../../base/records/entry-kind.js";
+import type { LogIndex, NodeId, ReplicaId, Term } from "../../base/ids.ts";
+import type { EntryKindCode } from "../../base/records/entry-kind.ts";
 
-export { EntryKind, type EntryKindCode } from "../../base/records/entry-kind.js";
+export { EntryKind, type EntryKindCode } from "../../base/records/entry-kind.ts";
 
 /** One entry of the replicated log. `P` is the type of its payload. */
 export interface Entry<P = unknown> {

@@ -2,13 +2,13 @@
  * How a replica replies to candidates. A pre-vote changes neither term nor vote. A vote is on disk before it is sent
  * (safety rules 2, 4 and 5).
  */
-import { becomeFollower } from "./become-follower.js";
-import { acceptsLog } from "./doubt.js";
-import { extendForTransfer, restartElectionTimer, shieldsLeader } from "./election-timer.js";
-import { compareLogs } from "./log-view.js";
-import { askForHeartbeat } from "./quiescence.js";
-import { isSaved, type State, send, setTicking, termOf } from "./state.js";
-import type { Member, Message } from "./types.js";
+import { becomeFollower } from "./become-follower.ts";
+import { acceptsLog } from "./doubt.ts";
+import { extendForTransfer, restartElectionTimer, shieldsLeader } from "./election-timer.ts";
+import { compareLogs } from "./log-view.ts";
+import { askForHeartbeat } from "./quiescence.ts";
+import { isSaved, type State, send, setTicking, termOf } from "./state.ts";
+import type { Member, Message } from "./types.ts";
 
 type PreVote = Extract<Message, { kind: "pre-vote" }>;
 type Vote = Extract<Message, { kind: "vote" }>;

@@ -1,7 +1,7 @@
-import type { MoveReporter, ReportMoves } from "../cluster/moves/move-report.js";
-import type { ClusterView } from "../cluster/view.js";
-import type { PeerClient } from "./peer-client.js";
-import { peerService } from "./peer-service.js";
+import type { MoveReporter, ReportMoves } from "../cluster/moves/move-report.ts";
+import type { ClusterView } from "../cluster/view.ts";
+import type { PeerClient } from "./peer-client.ts";
+import { peerService } from "./peer-service.ts";
 
 interface Options {
   readonly view: ClusterView;

@@ -3,13 +3,13 @@
  * as `ReportStatisticsResponse` and `ReportPartitionsResponse` (peer.proto), whose decoded form is the same.
  */
 
-import type { Links } from "../../base/cluster/broken-links.js";
-import type { DamagedFile, VerificationStatus } from "../../base/cluster/verification-status.js";
-import type { StoreCounts, TierSizes } from "../../base/topics/tier-sums.js";
-import type { HeldSchedule } from "../broker/queues/queues-port.js";
-import type { TierReport } from "../broker/tiers/tiers-port.js";
-import type { HoldUp } from "../broker/transactions/participant/hold-ups.js";
-import type { TopicPartition } from "../cluster/view.js";
+import type { Links } from "../../base/cluster/broken-links.ts";
+import type { DamagedFile, VerificationStatus } from "../../base/cluster/verification-status.ts";
+import type { StoreCounts, TierSizes } from "../../base/topics/tier-sums.ts";
+import type { HeldSchedule } from "../broker/queues/queues-port.ts";
+import type { TierReport } from "../broker/tiers/tiers-port.ts";
+import type { HoldUp } from "../broker/transactions/participant/hold-ups.ts";
+import type { TopicPartition } from "../cluster/view.ts";
 
 /** The rates at which records are written and read. */
 export interface Traffic {

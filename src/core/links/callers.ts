@@ -1,8 +1,8 @@
-import { addressProblem } from "../../base/address.js";
-import type { QuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { type IncomingCall, IncomingStream, type IncomingStreamOwner } from "./incoming-stream.js";
-import type { StreamKind } from "./peer-service.js";
+import { addressProblem } from "../../base/address.ts";
+import type { QuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { type IncomingCall, IncomingStream, type IncomingStreamOwner } from "./incoming-stream.ts";
+import type { StreamKind } from "./peer-service.ts";
 
 export interface CallersOptions {
   readonly nodeId: number;

@@ -1,4 +1,4 @@
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 
 /**
  * Checks that a broker claims only a node id for which its certificate is valid.

@@ -3,19 +3,19 @@
  * because a report can cover thousands of replicas.
  */
 
-import { conditionNumber, conditionOfNumber, type ReplicaCondition } from "../../base/cluster/replica-condition.js";
-import { logIndex, nodeId, type ReplicaSetId, replicaId, replicaSetId, term } from "../../base/ids.js";
-import type { Codec } from "../../wire/method.js";
-import { ProtoReader } from "../../wire/protobuf/proto-reader.js";
-import { encode, type Sink } from "../../wire/protobuf/proto-writer.js";
-import { bytesField, isList, varintField } from "../../wire/protobuf/tags.js";
+import { conditionNumber, conditionOfNumber, type ReplicaCondition } from "../../base/cluster/replica-condition.ts";
+import { logIndex, nodeId, type ReplicaSetId, replicaId, replicaSetId, term } from "../../base/ids.ts";
+import type { Codec } from "../../wire/method.ts";
+import { ProtoReader } from "../../wire/protobuf/proto-reader.ts";
+import { encode, type Sink } from "../../wire/protobuf/proto-writer.ts";
+import { bytesField, isList, varintField } from "../../wire/protobuf/tags.ts";
 import type {
   CompletenessReport,
   IncompleteReplica,
   Leading,
   OwnQuorums,
   OwnReplica,
-} from "../cluster/completeness.js";
+} from "../cluster/completeness.ts";
 
 const SET_ID = varintField(1);
 const Report = { own: bytesField(1), lagging: bytesField(2) } as const;

@@ -1,14 +1,14 @@
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { replicaSetId } from "../../base/ids.js";
-import { leaderUnknown } from "../../base/refusals.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { UnaryMethod } from "../../wire/method.js";
-import type { GroupChange, GroupInfo, GroupsAdmin } from "../cluster/group-info.js";
-import { applyGroupChange } from "../cluster/metadata/group-change.js";
-import { encodeCommand } from "../cluster/metadata/metadata-command.js";
-import type { ClusterView } from "../cluster/view.js";
-import type { PeerClient } from "./peer-client.js";
-import { peerService } from "./peer-service.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { replicaSetId } from "../../base/ids.ts";
+import { leaderUnknown } from "../../base/refusals.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { UnaryMethod } from "../../wire/method.ts";
+import type { GroupChange, GroupInfo, GroupsAdmin } from "../cluster/group-info.ts";
+import { applyGroupChange } from "../cluster/metadata/group-change.ts";
+import { encodeCommand } from "../cluster/metadata/metadata-command.ts";
+import type { ClusterView } from "../cluster/view.ts";
+import type { PeerClient } from "./peer-client.ts";
+import { peerService } from "./peer-service.ts";
 
 export interface ControllerGroupsOptions {
   readonly view: ClusterView;

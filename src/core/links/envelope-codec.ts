@@ -1,5 +1,5 @@
 /** Encodes and decodes `Envelope` (peer.proto), a message between two replicas of one replica set. */
-import { assert, unreachable } from "../../base/assert.js";
+import { assert, unreachable } from "../../base/assert.ts";
 import {
   type LogIndex,
   logIndex,
@@ -9,15 +9,15 @@ import {
   replicaSetId,
   type Term,
   term,
-} from "../../base/ids.js";
-import { EntryKind } from "../../base/records/entry-kind.js";
-import type { Frame } from "../../base/records/frame.js";
-import { decodeFrames, headerBytesOf, writeFrameHeader } from "../../base/records/frame-codec.js";
-import { MalformedError, type ProtoReader } from "../../wire/protobuf/proto-reader.js";
-import type { Sink } from "../../wire/protobuf/proto-writer.js";
-import { bytesField, varintField } from "../../wire/protobuf/tags.js";
-import { decodeConfiguration, encodeConfiguration } from "../replica/configuration-codec.js";
-import type { Payload, ReplicaEnvelope, SnapshotMeta } from "../replica/replica-ports.js";
+} from "../../base/ids.ts";
+import { EntryKind } from "../../base/records/entry-kind.ts";
+import type { Frame } from "../../base/records/frame.ts";
+import { decodeFrames, headerBytesOf, writeFrameHeader } from "../../base/records/frame-codec.ts";
+import { MalformedError, type ProtoReader } from "../../wire/protobuf/proto-reader.ts";
+import type { Sink } from "../../wire/protobuf/proto-writer.ts";
+import { bytesField, varintField } from "../../wire/protobuf/tags.ts";
+import { decodeConfiguration, encodeConfiguration } from "../replica/configuration-codec.ts";
+import type { Payload, ReplicaEnvelope, SnapshotMeta } from "../replica/replica-ports.ts";
 
 type Message = ReplicaEnvelope["message"];
 type Of<Kind extends Message["kind"]> = Extract<Message, { readonly kind: Kind }>;

@@ -1,13 +1,13 @@
 /** Converts between the types of `cluster/` and the messages with which brokers form a cluster. */
-import { encodeListeners, hasListeners, listenersIn } from "../../base/cluster/listener-addresses.js";
-import { QuireError } from "../../base/errors.js";
-import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import { nodeId } from "../../base/ids.js";
-import { limits } from "../../base/limits.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { FormationState, ProbeAnswer } from "../cluster/formation/formation-types.js";
-import type { BrokerInfo } from "../cluster/view.js";
-import type { BrokerMessage, ProbeResponse } from "./peer-service.js";
+import { encodeListeners, hasListeners, listenersIn } from "../../base/cluster/listener-addresses.ts";
+import { QuireError } from "../../base/errors.ts";
+import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
+import { nodeId } from "../../base/ids.ts";
+import { limits } from "../../base/limits.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { FormationState, ProbeAnswer } from "../cluster/formation/formation-types.ts";
+import type { BrokerInfo } from "../cluster/view.ts";
+import type { BrokerMessage, ProbeResponse } from "./peer-service.ts";
 
 /** The values of `FormationState` in peer.proto, in order. The first one has the number 1. */
 const STATES = ["empty", "joining", "formed"] as const satisfies readonly FormationState[];

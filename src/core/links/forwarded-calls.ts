@@ -1,15 +1,15 @@
-import type { CallContext } from "../../base/call-context.js";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { NoAnswerError } from "../../base/no-answer-error.js";
-import type { Metrics } from "../../base/ports.js";
-import { wasNeverSent } from "../../wire/describe-failure.js";
-import { forwardingHeaders } from "../../wire/forwarding.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { UnaryMethod } from "../../wire/method.js";
-import { isGrpcLimit } from "../../wire/status.js";
-import type { BrokerInfo, ClusterView } from "../cluster/view.js";
-import type { PeerClient } from "./peer-client.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { NoAnswerError } from "../../base/no-answer-error.ts";
+import type { Metrics } from "../../base/ports.ts";
+import { wasNeverSent } from "../../wire/describe-failure.ts";
+import { forwardingHeaders } from "../../wire/forwarding.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { UnaryMethod } from "../../wire/method.ts";
+import { isGrpcLimit } from "../../wire/status.ts";
+import type { BrokerInfo, ClusterView } from "../cluster/view.ts";
+import type { PeerClient } from "./peer-client.ts";
 
 /**
  * Forwards requests of the public API to other brokers. A broker that supports feature level 2 accepts forwarded

@@ -1,13 +1,13 @@
 import { Metadata } from "@grpc/grpc-js";
-import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import { replicaId } from "../../base/ids.js";
-import { forwardingHeaders } from "../../wire/forwarding.js";
-import type { FormationPeers, ProbeAnswer } from "../cluster/formation/formation-types.js";
-import type { FoundingPeer } from "../cluster/formation/peer-list.js";
-import type { BrokerInfo, BrokerRegistration } from "../cluster/view.js";
-import { brokerMessage, probeAnswerFrom } from "./formation-messages.js";
-import type { PeerClient } from "./peer-client.js";
-import { type BrokerMessage, peerService } from "./peer-service.js";
+import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
+import { replicaId } from "../../base/ids.ts";
+import { forwardingHeaders } from "../../wire/forwarding.ts";
+import type { FormationPeers, ProbeAnswer } from "../cluster/formation/formation-types.ts";
+import type { FoundingPeer } from "../cluster/formation/peer-list.ts";
+import type { BrokerInfo, BrokerRegistration } from "../cluster/view.ts";
+import { brokerMessage, probeAnswerFrom } from "./formation-messages.ts";
+import type { PeerClient } from "./peer-client.ts";
+import { type BrokerMessage, peerService } from "./peer-service.ts";
 
 const TIMEOUT_MS = 5_000;
 

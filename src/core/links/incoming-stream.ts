@@ -1,15 +1,15 @@
 import type * as grpc from "@grpc/grpc-js";
-import { QuireError } from "../../base/errors.js";
-import type { Clock, Timer } from "../../base/ports.js";
-import { connectionOf } from "../../wire/server/call-connection.js";
-import { readLargeMessages } from "../../wire/server/read-large-messages.js";
-import { toServiceError } from "../../wire/status.js";
-import { certifiedNodeIds } from "../../wire/tls/connection-security.js";
-import type { ReplicaEnvelope } from "../replica/replica-ports.js";
-import { decodePeerMessage, encodePeerMessage, type Hello, type IncomingMessage } from "./peer-message-codec.js";
-import type { StreamKind } from "./peer-service.js";
-import { PieceAssembler } from "./piece-assembler.js";
-import { SnapshotAssembler } from "./snapshot-assembler.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
+import { connectionOf } from "../../wire/server/call-connection.ts";
+import { readLargeMessages } from "../../wire/server/read-large-messages.ts";
+import { toServiceError } from "../../wire/status.ts";
+import { certifiedNodeIds } from "../../wire/tls/connection-security.ts";
+import type { ReplicaEnvelope } from "../replica/replica-ports.ts";
+import { decodePeerMessage, encodePeerMessage, type Hello, type IncomingMessage } from "./peer-message-codec.ts";
+import type { StreamKind } from "./peer-service.ts";
+import { PieceAssembler } from "./piece-assembler.ts";
+import { SnapshotAssembler } from "./snapshot-assembler.ts";
 
 const HEARTBEAT_ANSWER = Buffer.alloc(0);
 /**

@@ -1,5 +1,5 @@
-import type { ReplicaSetId, Term } from "../../base/ids.js";
-import type { Leadership } from "../cluster/view.js";
+import type { ReplicaSetId, Term } from "../../base/ids.ts";
+import type { Leadership } from "../cluster/view.ts";
 
 /** The sum of the announcements of one broker: the replica sets that it leads, and those that it has parked. */
 export class LeadershipList {

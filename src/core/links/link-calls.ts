@@ -1,6 +1,6 @@
-import { QuireError } from "../../base/errors.js";
-import type { NodeId } from "../../base/ids.js";
-import type { Clock, Random } from "../../base/ports.js";
+import { QuireError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { Clock, Random } from "../../base/ports.ts";
 
 export interface LinkCallsOptions<Request, Answer> {
   /** Returns false if the note was dropped immediately. */

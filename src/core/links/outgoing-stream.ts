@@ -1,16 +1,16 @@
 import type * as grpc from "@grpc/grpc-js";
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { limits, MIB } from "../../base/limits.js";
-import type { Clock, Timer } from "../../base/ports.js";
-import { isLarge } from "../../base/topics/size-limits.js";
-import { openBidi } from "../../wire/call.js";
-import { joiningWriter, partsWriter, type WriteParts } from "../../wire/channel/parts-writer.js";
-import { EXPECTED_NODE, ON_TLS_HANDSHAKE, peerChannelOptions } from "../../wire/channel-options.js";
-import { fromGrpcError } from "../../wire/status.js";
-import type { Channel, Dial } from "../../wire/transport.js";
-import type { ReplicaEnvelope } from "../replica/replica-ports.js";
-import { frameOf } from "./envelope-codec.js";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { limits, MIB } from "../../base/limits.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
+import { isLarge } from "../../base/topics/size-limits.ts";
+import { openBidi } from "../../wire/call.ts";
+import { joiningWriter, partsWriter, type WriteParts } from "../../wire/channel/parts-writer.ts";
+import { EXPECTED_NODE, ON_TLS_HANDSHAKE, peerChannelOptions } from "../../wire/channel-options.ts";
+import { fromGrpcError } from "../../wire/status.ts";
+import type { Channel, Dial } from "../../wire/transport.ts";
+import type { ReplicaEnvelope } from "../replica/replica-ports.ts";
+import { frameOf } from "./envelope-codec.ts";
 import {
   decodePeerMessage,
   type EnvelopePart,
@@ -18,11 +18,11 @@ import {
   type Hello,
   PROTOCOL_VERSION,
   partsOf,
-} from "./peer-message-codec.js";
-import { PeerSendQueue } from "./peer-send-queue.js";
-import { peerService, type StreamKind } from "./peer-service.js";
-import type { PeerTiming } from "./peer-timing.js";
-import { PieceQueue } from "./piece-queue.js";
+} from "./peer-message-codec.ts";
+import { PeerSendQueue } from "./peer-send-queue.ts";
+import { peerService, type StreamKind } from "./peer-service.ts";
+import type { PeerTiming } from "./peer-timing.ts";
+import { PieceQueue } from "./piece-queue.ts";
 
 const SEND_QUEUE_BYTES_MAX: Readonly<Record<StreamKind, number>> = { bulk: 32 * MIB, control: 4 * MIB };
 /** The maximum number of unanswered heartbeats. More of them would only fill the connection until the timeout. */

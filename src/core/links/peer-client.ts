@@ -1,15 +1,15 @@
 import type { Metadata } from "@grpc/grpc-js";
-import { CallSignal } from "../../base/call-signal.js";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { onAbort } from "../../base/on-abort.js";
-import type { Clock, Timer } from "../../base/ports.js";
-import { callUnary } from "../../wire/call.js";
-import { EXPECTED_NODE, ON_TLS_HANDSHAKE, peerChannelOptions } from "../../wire/channel-options.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { UnaryMethod } from "../../wire/method.js";
-import { backupService, copyService, fetchService } from "../../wire/services.js";
-import type { Channel, Dial } from "../../wire/transport.js";
+import { CallSignal } from "../../base/call-signal.ts";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
+import { callUnary } from "../../wire/call.ts";
+import { EXPECTED_NODE, ON_TLS_HANDSHAKE, peerChannelOptions } from "../../wire/channel-options.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { UnaryMethod } from "../../wire/method.ts";
+import { backupService, copyService, fetchService } from "../../wire/services.ts";
+import type { Channel, Dial } from "../../wire/transport.ts";
 
 export interface PeerCallOptions {
   /** The call fails with DEADLINE after this time. */

@@ -1,6 +1,6 @@
-import type { QuireError } from "../../base/errors.js";
-import type { Random, Timer } from "../../base/ports.js";
-import { OutgoingStream, type OutgoingStreamEvents, type OutgoingStreamOptions } from "./outgoing-stream.js";
+import type { QuireError } from "../../base/errors.ts";
+import type { Random, Timer } from "../../base/ports.ts";
+import { OutgoingStream, type OutgoingStreamEvents, type OutgoingStreamOptions } from "./outgoing-stream.ts";
 
 /**
  * The grace of a bulk stream, as a multiple of `cutMs`, by the number of its predecessors in a row that have timed out.

@@ -1,19 +1,19 @@
 import type * as grpc from "@grpc/grpc-js";
-import type { OpenBytePipe, PipeRpc } from "../../base/byte-pipe.js";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { type Feature, features } from "../../base/feature-level.js";
-import type { ReplicaSetId } from "../../base/ids.js";
-import { isForwarded } from "../../wire/forwarding.js";
-import type { Handlers } from "../../wire/method.js";
-import { connectionOf } from "../../wire/server/call-connection.js";
-import { toServiceError } from "../../wire/status.js";
-import { certifiedNodeIds } from "../../wire/tls/connection-security.js";
-import type { CompletenessReport } from "../cluster/completeness.js";
-import type { FormationHandler } from "../cluster/formation/formation-types.js";
-import type { GroupChange, GroupInfo } from "../cluster/group-info.js";
-import { decodeCommand } from "../cluster/metadata/metadata-command.js";
-import type { MoveReporter } from "../cluster/moves/move-report.js";
-import type { BrokerRegistration, ClusterAdmin } from "../cluster/view.js";
+import type { OpenBytePipe, PipeRpc } from "../../base/byte-pipe.ts";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { type Feature, features } from "../../base/feature-level.ts";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import { isForwarded } from "../../wire/forwarding.ts";
+import type { Handlers } from "../../wire/method.ts";
+import { connectionOf } from "../../wire/server/call-connection.ts";
+import { toServiceError } from "../../wire/status.ts";
+import { certifiedNodeIds } from "../../wire/tls/connection-security.ts";
+import type { CompletenessReport } from "../cluster/completeness.ts";
+import type { FormationHandler } from "../cluster/formation/formation-types.ts";
+import type { GroupChange, GroupInfo } from "../cluster/group-info.ts";
+import { decodeCommand } from "../cluster/metadata/metadata-command.ts";
+import type { MoveReporter } from "../cluster/moves/move-report.ts";
+import type { BrokerRegistration, ClusterAdmin } from "../cluster/view.ts";
 import type {
   BrokerReport,
   HistoryQuery,
@@ -22,15 +22,15 @@ import type {
   RowsCursor,
   RowsPage,
   SubjectValues,
-} from "./broker-report.js";
-import type { Callers } from "./callers.js";
-import { checkClaim } from "./check-claim.js";
-import { brokerInfoFrom, featureLevelFrom, probeResponse } from "./formation-messages.js";
-import type { GrpcFormationPeers } from "./grpc-formation-peers.js";
-import type { IncomingCall } from "./incoming-stream.js";
-import type { PeerNetwork } from "./peer-network.js";
-import { acceptedPipe } from "./peer-pipes.js";
-import type { BrokerMessage, ChangeGroupResponse, PeerService, StreamKind } from "./peer-service.js";
+} from "./broker-report.ts";
+import type { Callers } from "./callers.ts";
+import { checkClaim } from "./check-claim.ts";
+import { brokerInfoFrom, featureLevelFrom, probeResponse } from "./formation-messages.ts";
+import type { GrpcFormationPeers } from "./grpc-formation-peers.ts";
+import type { IncomingCall } from "./incoming-stream.ts";
+import type { PeerNetwork } from "./peer-network.ts";
+import { acceptedPipe } from "./peer-pipes.ts";
+import type { BrokerMessage, ChangeGroupResponse, PeerService, StreamKind } from "./peer-service.ts";
 
 /** The changes to the cluster metadata that other brokers can request. */
 export interface PeerAdmin extends Pick<ClusterAdmin, "registerBroker"> {

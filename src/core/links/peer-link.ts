@@ -7,24 +7,24 @@
  * up again. After `cutMs` without a message, the streams are closed.
  */
 
-import { addressProblem } from "../../base/address.js";
-import type { DiskHealth } from "../../base/cluster/disk-health.js";
-import type { DiskRoom } from "../../base/cluster/disk-room.js";
-import type { LinkReport } from "../../base/cluster/link-health.js";
-import { QuireError } from "../../base/errors.js";
-import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import type { NodeId } from "../../base/ids.js";
-import type { Clock, Logger, Random } from "../../base/ports.js";
-import type { Dial } from "../../wire/transport.js";
-import type { Leadership } from "../cluster/view.js";
-import type { PeerEvents, ReplicaEnvelope } from "../replica/replica-ports.js";
-import type { IncomingStream, PeerStatus } from "./incoming-stream.js";
-import { LeadershipList } from "./leadership-list.js";
-import { PeerAddresses } from "./peer-addresses.js";
-import { PeerDialer } from "./peer-dialer.js";
-import type { Hello, LeadershipsMessage } from "./peer-message-codec.js";
-import type { StreamKind } from "./peer-service.js";
-import type { PeerTiming } from "./peer-timing.js";
+import { addressProblem } from "../../base/address.ts";
+import type { DiskHealth } from "../../base/cluster/disk-health.ts";
+import type { DiskRoom } from "../../base/cluster/disk-room.ts";
+import type { LinkReport } from "../../base/cluster/link-health.ts";
+import { QuireError } from "../../base/errors.ts";
+import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { Clock, Logger, Random } from "../../base/ports.ts";
+import type { Dial } from "../../wire/transport.ts";
+import type { Leadership } from "../cluster/view.ts";
+import type { PeerEvents, ReplicaEnvelope } from "../replica/replica-ports.ts";
+import type { IncomingStream, PeerStatus } from "./incoming-stream.ts";
+import { LeadershipList } from "./leadership-list.ts";
+import { PeerAddresses } from "./peer-addresses.ts";
+import { PeerDialer } from "./peer-dialer.ts";
+import type { Hello, LeadershipsMessage } from "./peer-message-codec.ts";
+import type { StreamKind } from "./peer-service.ts";
+import type { PeerTiming } from "./peer-timing.ts";
 
 export interface PeerNetworkEvents extends PeerEvents {
   /**

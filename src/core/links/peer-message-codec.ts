@@ -3,19 +3,19 @@
  * their responses). A field has the same number in all of these messages.
  */
 
-import { type DiskHealth, diskHealthNumber, diskHealthOfNumber } from "../../base/cluster/disk-health.js";
-import type { DiskRoom } from "../../base/cluster/disk-room.js";
-import { type LinkReport, linkHealths } from "../../base/cluster/link-health.js";
-import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import { replicaSetId, term } from "../../base/ids.js";
-import { limits, MIB } from "../../base/limits.js";
-import { frameBytes } from "../../base/records/frame-codec.js";
-import { MalformedError, ProtoReader } from "../../wire/protobuf/proto-reader.js";
-import { encode, encodeInParts, type Sink } from "../../wire/protobuf/proto-writer.js";
-import { bytesField, varintField } from "../../wire/protobuf/tags.js";
-import type { Leadership } from "../cluster/view.js";
-import type { ReplicaEnvelope } from "../replica/replica-ports.js";
-import { frameOf, readEnvelope, type SnapshotPart, writeEnvelope } from "./envelope-codec.js";
+import { type DiskHealth, diskHealthNumber, diskHealthOfNumber } from "../../base/cluster/disk-health.ts";
+import type { DiskRoom } from "../../base/cluster/disk-room.ts";
+import { type LinkReport, linkHealths } from "../../base/cluster/link-health.ts";
+import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
+import { replicaSetId, term } from "../../base/ids.ts";
+import { limits, MIB } from "../../base/limits.ts";
+import { frameBytes } from "../../base/records/frame-codec.ts";
+import { MalformedError, ProtoReader } from "../../wire/protobuf/proto-reader.ts";
+import { encode, encodeInParts, type Sink } from "../../wire/protobuf/proto-writer.ts";
+import { bytesField, varintField } from "../../wire/protobuf/tags.ts";
+import type { Leadership } from "../cluster/view.ts";
+import type { ReplicaEnvelope } from "../replica/replica-ports.ts";
+import { frameOf, readEnvelope, type SnapshotPart, writeEnvelope } from "./envelope-codec.ts";
 
 export const PROTOCOL_VERSION = 1;
 

@@ -1,24 +1,24 @@
-import { addressProblem } from "../../base/address.js";
-import type { DiskHealth } from "../../base/cluster/disk-health.js";
-import type { DiskRoom } from "../../base/cluster/disk-room.js";
-import type { LinkReport } from "../../base/cluster/link-health.js";
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { type NodeId, nodeId } from "../../base/ids.js";
-import { limits } from "../../base/limits.js";
-import type { Clock, Logger, Random, Timer } from "../../base/ports.js";
-import { brokerRemoved } from "../../base/refusals.js";
-import type { Dial } from "../../wire/transport.js";
-import type { Leadership } from "../cluster/view.js";
-import type { Peers, ReplicaEnvelope } from "../replica/replica-ports.js";
-import { checkClaim } from "./check-claim.js";
-import { type IncomingCall, IncomingStream, type IncomingStreamOwner, type PeerStatus } from "./incoming-stream.js";
-import { LeadershipList } from "./leadership-list.js";
-import { checkHello } from "./outgoing-stream.js";
-import { PeerLink, type PeerNetworkEvents } from "./peer-link.js";
-import { type Hello, PROTOCOL_VERSION } from "./peer-message-codec.js";
-import type { StreamKind } from "./peer-service.js";
-import { checkPeerTiming, type PeerTiming } from "./peer-timing.js";
+import { addressProblem } from "../../base/address.ts";
+import type { DiskHealth } from "../../base/cluster/disk-health.ts";
+import type { DiskRoom } from "../../base/cluster/disk-room.ts";
+import type { LinkReport } from "../../base/cluster/link-health.ts";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { type NodeId, nodeId } from "../../base/ids.ts";
+import { limits } from "../../base/limits.ts";
+import type { Clock, Logger, Random, Timer } from "../../base/ports.ts";
+import { brokerRemoved } from "../../base/refusals.ts";
+import type { Dial } from "../../wire/transport.ts";
+import type { Leadership } from "../cluster/view.ts";
+import type { Peers, ReplicaEnvelope } from "../replica/replica-ports.ts";
+import { checkClaim } from "./check-claim.ts";
+import { type IncomingCall, IncomingStream, type IncomingStreamOwner, type PeerStatus } from "./incoming-stream.ts";
+import { LeadershipList } from "./leadership-list.ts";
+import { checkHello } from "./outgoing-stream.ts";
+import { PeerLink, type PeerNetworkEvents } from "./peer-link.ts";
+import { type Hello, PROTOCOL_VERSION } from "./peer-message-codec.ts";
+import type { StreamKind } from "./peer-service.ts";
+import { checkPeerTiming, type PeerTiming } from "./peer-timing.ts";
 
 export interface PeerNetworkOptions {
   readonly self: Pick<Hello, "clusterId" | "incarnation" | "peerAddress" | "featureLevel"> & {

@@ -1,10 +1,10 @@
 /** Carries pipes of bytes as gRPC streams. */
 import type { ServerDuplexStream } from "@grpc/grpc-js";
-import type { OpenBytePipe, PipeRpc } from "../../base/byte-pipe.js";
-import { QuireError } from "../../base/errors.js";
-import type { BrokerStreams } from "../../wire/broker-streams.js";
-import type { BrokerInfo } from "../cluster/view.js";
-import { peerService, type RelayChunk } from "./peer-service.js";
+import type { OpenBytePipe, PipeRpc } from "../../base/byte-pipe.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { BrokerStreams } from "../../wire/broker-streams.ts";
+import type { BrokerInfo } from "../cluster/view.ts";
+import { peerService, type RelayChunk } from "./peer-service.ts";
 
 const pipeEnded = (): QuireError => new QuireError("BROKER_UNREACHABLE", "the other broker has ended the stream");
 

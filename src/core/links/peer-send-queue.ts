@@ -1,13 +1,13 @@
-import { limits, MIB } from "../../base/limits.js";
-import { bytesOfParts } from "../../wire/channel/parts-writer.js";
-import type { ReplicaEnvelope } from "../replica/replica-ports.js";
+import { limits, MIB } from "../../base/limits.ts";
+import { bytesOfParts } from "../../wire/channel/parts-writer.ts";
+import type { ReplicaEnvelope } from "../replica/replica-ports.ts";
 import {
   type EnvelopePart,
   encodePeerMessageInParts,
   type LeadershipsMessage,
   type OutgoingMessage,
   partsOf,
-} from "./peer-message-codec.js";
+} from "./peer-message-codec.ts";
 
 /** The maximum total size of the parts in one message. A larger part has a message of its own. */
 const MESSAGE_BYTES = limits.sharedMessageBytes;

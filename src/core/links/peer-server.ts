@@ -1,12 +1,12 @@
 import type { ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
-import { QuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { peerServerOptions } from "../../wire/channel-options.js";
-import { bindServer, stopServer } from "../../wire/server/grpc-server.js";
-import { loadedService } from "../../wire/server/loaded-service.js";
-import type { CreateServer, RpcServer } from "../../wire/transport.js";
-import { createPeerHandlers, type PeerHandlersOptions } from "./peer-handlers.js";
-import { peerService } from "./peer-service.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { peerServerOptions } from "../../wire/channel-options.ts";
+import { bindServer, stopServer } from "../../wire/server/grpc-server.ts";
+import { loadedService } from "../../wire/server/loaded-service.ts";
+import type { CreateServer, RpcServer } from "../../wire/transport.ts";
+import { createPeerHandlers, type PeerHandlersOptions } from "./peer-handlers.ts";
+import { peerService } from "./peer-service.ts";
 
 /**
  * The server for other brokers. It listens before this broker belongs to a cluster, because founders must find each

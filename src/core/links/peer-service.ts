@@ -1,10 +1,10 @@
 /** `PeerService` (peer.proto) with its codecs. */
 
-import type { EncodedListeners } from "../../base/cluster/listener-addresses.js";
-import type { ReplicaSetId } from "../../base/ids.js";
-import { type BidiMethod, service, type UnaryMethod } from "../../wire/method.js";
-import type { CompletenessReport } from "../cluster/completeness.js";
-import type { MoveReport } from "../cluster/moves/move-report.js";
+import type { EncodedListeners } from "../../base/cluster/listener-addresses.ts";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import { type BidiMethod, service, type UnaryMethod } from "../../wire/method.ts";
+import type { CompletenessReport } from "../cluster/completeness.ts";
+import type { MoveReport } from "../cluster/moves/move-report.ts";
 import type {
   BrokerReport,
   HistoryQuery,
@@ -13,8 +13,8 @@ import type {
   RowsCursor,
   RowsPage,
   SubjectValues,
-} from "./broker-report.js";
-import { completenessReportCodec, completenessRequestCodec } from "./completeness-codec.js";
+} from "./broker-report.ts";
+import { completenessReportCodec, completenessRequestCodec } from "./completeness-codec.ts";
 
 export interface BrokerMessage extends EncodedListeners {
   readonly nodeId: number;

@@ -1,20 +1,20 @@
 import type { ChannelOptions, ClientDuplexStream, ClientReadableStream, Metadata } from "@grpc/grpc-js";
-import type { Caller } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import type { Clock, Metrics } from "../../base/ports.js";
-import { notConnected } from "../../base/refusals.js";
-import type { BrokerStream, BrokerStreamEvents, BrokerStreams } from "../../wire/broker-streams.js";
-import { openBidi, openServerStream } from "../../wire/call.js";
-import { EXPECTED_NODE, peerChannelOptions } from "../../wire/channel-options.js";
-import { forwardingHeaders } from "../../wire/forwarding.js";
-import type { Init } from "../../wire/messages/messages.js";
-import type { BidiMethod, ServerStreamMethod } from "../../wire/method.js";
-import { readOneAhead } from "../../wire/read-one-ahead.js";
-import { produceService } from "../../wire/services.js";
-import { fromGrpcError } from "../../wire/status.js";
-import type { Channel, Dial } from "../../wire/transport.js";
-import type { BrokerInfo, ClusterView } from "../cluster/view.js";
+import type { Caller } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import type { Clock, Metrics } from "../../base/ports.ts";
+import { notConnected } from "../../base/refusals.ts";
+import type { BrokerStream, BrokerStreamEvents, BrokerStreams } from "../../wire/broker-streams.ts";
+import { openBidi, openServerStream } from "../../wire/call.ts";
+import { EXPECTED_NODE, peerChannelOptions } from "../../wire/channel-options.ts";
+import { forwardingHeaders } from "../../wire/forwarding.ts";
+import type { Init } from "../../wire/messages/messages.ts";
+import type { BidiMethod, ServerStreamMethod } from "../../wire/method.ts";
+import { readOneAhead } from "../../wire/read-one-ahead.ts";
+import { produceService } from "../../wire/services.ts";
+import { fromGrpcError } from "../../wire/status.ts";
+import type { Channel, Dial } from "../../wire/transport.ts";
+import type { BrokerInfo, ClusterView } from "../cluster/view.ts";
 
 /**
  * Finds a connection that has broken while the link to its broker stayed up. The timeout is long, because a ping waits

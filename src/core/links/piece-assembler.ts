@@ -1,7 +1,7 @@
-import { limits } from "../../base/limits.js";
-import { ownBuffer } from "../../base/own-buffer.js";
-import { MalformedError } from "../../wire/protobuf/proto-reader.js";
-import type { Piece } from "./peer-message-codec.js";
+import { limits } from "../../base/limits.ts";
+import { ownBuffer } from "../../base/own-buffer.ts";
+import { MalformedError } from "../../wire/protobuf/proto-reader.ts";
+import type { Piece } from "./peer-message-codec.ts";
 
 /**
  * Joins the pieces that arrive on one incoming stream. They arrive in order and for one message at a time, which bounds

@@ -1,6 +1,6 @@
-import { Fifo } from "../../base/algorithms/fifo.js";
-import { KIB, MIB } from "../../base/limits.js";
-import { type EnvelopePart, encodePeerMessageInParts, type Piece } from "./peer-message-codec.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import { KIB, MIB } from "../../base/limits.ts";
+import { type EnvelopePart, encodePeerMessageInParts, type Piece } from "./peer-message-codec.ts";
 
 const PIECE_BYTES = 256 * KIB;
 /**

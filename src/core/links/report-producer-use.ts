@@ -1,7 +1,7 @@
-import type { ProducerNamesAdmin } from "../cluster/controller/producers-admin.js";
-import type { ClusterView } from "../cluster/view.js";
-import type { PeerClient } from "./peer-client.js";
-import { peerService } from "./peer-service.js";
+import type { ProducerNamesAdmin } from "../cluster/controller/producers-admin.ts";
+import type { ClusterView } from "../cluster/view.ts";
+import type { PeerClient } from "./peer-client.ts";
+import { peerService } from "./peer-service.ts";
 
 interface ReportProducerUseOptions {
   readonly view: ClusterView;

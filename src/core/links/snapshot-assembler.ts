@@ -1,7 +1,7 @@
-import { MIB } from "../../base/limits.js";
-import { MalformedError } from "../../wire/protobuf/proto-reader.js";
-import type { ReplicaEnvelope } from "../replica/replica-ports.js";
-import type { SnapshotPart } from "./envelope-codec.js";
+import { MIB } from "../../base/limits.ts";
+import { MalformedError } from "../../wire/protobuf/proto-reader.ts";
+import type { ReplicaEnvelope } from "../replica/replica-ports.ts";
+import type { SnapshotPart } from "./envelope-codec.ts";
 
 /** The maximum total size of the unfinished snapshots on one stream. A correct broker stays far below it. */
 const UNFINISHED_BYTES_MAX = 256 * MIB;

@@ -1,4 +1,4 @@
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 
 export const ADDRESSING_STYLES = ["auto", "path", "virtual"] as const;
 export type Addressing = (typeof ADDRESSING_STYLES)[number];

@@ -1,6 +1,6 @@
-import type { Clock } from "../../base/ports.js";
-import { systemClock } from "../../base/system-ports.js";
-import { within } from "./store-use.js";
+import type { Clock } from "../../base/ports.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { within } from "./store-use.ts";
 
 export interface Keys {
   readonly accessKeyId: string;

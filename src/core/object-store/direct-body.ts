@@ -4,8 +4,8 @@
  */
 
 import type { OnReadOpts, Socket } from "node:net";
-import { KIB } from "../../base/limits.js";
-import { ownBuffer } from "../../base/own-buffer.js";
+import { KIB } from "../../base/limits.ts";
+import { ownBuffer } from "../../base/own-buffer.ts";
 
 const HEAD_END = "\r\n\r\n";
 /** The limit of Node's parser. */

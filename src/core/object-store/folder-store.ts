@@ -1,11 +1,11 @@
 import fs from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
-import type { QuireError } from "../../base/errors.js";
-import { ownBuffer } from "../../base/own-buffer.js";
-import { systemRandom } from "../../base/system-ports.js";
-import { type ByteRange, checkedKey, listAll, type Store, type StoredFile } from "./store.js";
-import { BACKUP_USE, type StoreUse, storeError, storeFull } from "./store-use.js";
+import type { QuireError } from "../../base/errors.ts";
+import { ownBuffer } from "../../base/own-buffer.ts";
+import { systemRandom } from "../../base/system-ports.ts";
+import { type ByteRange, checkedKey, listAll, type Store, type StoredFile } from "./store.ts";
+import { BACKUP_USE, type StoreUse, storeError, storeFull } from "./store-use.ts";
 
 const PAGE_FILES = 250;
 

@@ -1,6 +1,6 @@
-import { QuireError } from "../../base/errors.js";
-import { type Addressing, bucketUrl } from "./bucket-url.js";
-import type { StoreUse } from "./store-use.js";
+import { QuireError } from "../../base/errors.ts";
+import { type Addressing, bucketUrl } from "./bucket-url.ts";
+import type { StoreUse } from "./store-use.ts";
 
 export interface StoreSettings {
   /** A folder, or `s3://BUCKET/PATH`. */

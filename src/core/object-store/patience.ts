@@ -1,5 +1,5 @@
-import type { Clock, Timer } from "../../base/ports.js";
-import { NoAnswer, type StoreUse, type TimeLimits, type Verb } from "./store-use.js";
+import type { Clock, Timer } from "../../base/ports.ts";
+import { NoAnswer, type StoreUse, type TimeLimits, type Verb } from "./store-use.ts";
 
 const FACTOR_MAX = 16;
 /** Bounds the time that a dead connection costs after an outage. */

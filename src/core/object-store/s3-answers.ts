@@ -1,7 +1,7 @@
 /** Reads the answers of an S3 service, and tells them from its refusals. */
-import { fitText, printable } from "../../base/text/fit-text.js";
-import type { HttpAnswer } from "./send-http.js";
-import type { ByteRange, StoredFile } from "./store.js";
+import { fitText, printable } from "../../base/text/fit-text.ts";
+import type { HttpAnswer } from "./send-http.ts";
+import type { ByteRange, StoredFile } from "./store.ts";
 
 /**
  * The codes that are worth a retry whatever their status. The AWS SDKs for JavaScript and Go retry those for timeouts

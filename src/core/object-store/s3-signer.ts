@@ -1,6 +1,6 @@
 import { type BinaryLike, createHash, createHmac, type Hash } from "node:crypto";
-import type { Keys } from "./credentials.js";
-import type { BucketLocation } from "./locate-bucket.js";
+import type { Keys } from "./credentials.ts";
+import type { BucketLocation } from "./locate-bucket.ts";
 
 export interface S3Request {
   readonly method: string;
@@ -19,8 +19,8 @@ class Sha256 {
     this.#hash = secret === undefined ? createHash("sha256") : createHmac("sha256", secret as BinaryLike);
   }
 
-  update(data: unknown): void {
-    this.#hash.update(data as BinaryLike);
+  update(data: Uint8Array): void {
+    this.#hash.update(data);
   }
 
   async digest(): Promise<Uint8Array> {

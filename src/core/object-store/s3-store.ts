@@ -1,18 +1,18 @@
-import type { QuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { retryDelayMs } from "../../base/retry.js";
-import { StoreFull } from "../../base/store-failures.js";
-import { holdProcess, systemClock, systemRandom } from "../../base/system-ports.js";
-import { pause } from "../../base/waiting.js";
-import { type Credentials, type Keys, NoCredentials } from "./credentials.js";
-import type { BucketLocation } from "./locate-bucket.js";
-import { Patience } from "./patience.js";
-import { checked, pageOf, rangeOf, S3Refusal } from "./s3-answers.js";
-import { type S3Request, signed } from "./s3-signer.js";
-import { type HttpAnswer, sendHttp } from "./send-http.js";
-import { type ByteRange, checkedKey, listAll, type Store, type StoredFile } from "./store.js";
-import { type StoreUse, storeError, storeFull, type Verb, within } from "./store-use.js";
-import { CrcOffers, digestHeader } from "./upload-checksums.js";
+import type { QuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { retryDelayMs } from "../../base/retry.ts";
+import { StoreFull } from "../../base/store-failures.ts";
+import { holdProcess, systemClock, systemRandom } from "../../base/system-ports.ts";
+import { pause } from "../../base/waiting.ts";
+import { type Credentials, type Keys, NoCredentials } from "./credentials.ts";
+import type { BucketLocation } from "./locate-bucket.ts";
+import { Patience } from "./patience.ts";
+import { checked, pageOf, rangeOf, S3Refusal } from "./s3-answers.ts";
+import { type S3Request, signed } from "./s3-signer.ts";
+import { type HttpAnswer, sendHttp } from "./send-http.ts";
+import { type ByteRange, checkedKey, listAll, type Store, type StoredFile } from "./store.ts";
+import { type StoreUse, storeError, storeFull, type Verb, within } from "./store-use.ts";
+import { CrcOffers, digestHeader } from "./upload-checksums.ts";
 
 export interface S3Options extends BucketLocation {
   readonly credentials: Credentials;

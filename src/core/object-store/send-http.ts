@@ -1,9 +1,9 @@
 import http, { type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import https from "node:https";
-import { ownBuffer } from "../../base/own-buffer.js";
-import { systemClock } from "../../base/system-ports.js";
-import { DirectBody, directReads } from "./direct-body.js";
-import { NoAnswer } from "./store-use.js";
+import { ownBuffer } from "../../base/own-buffer.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { DirectBody, directReads } from "./direct-body.ts";
+import { NoAnswer } from "./store-use.ts";
 
 export interface HttpRequest {
   readonly method: string;

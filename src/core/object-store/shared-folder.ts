@@ -1,12 +1,12 @@
 import fs from "node:fs/promises";
 import path from "node:path";
-import { Slots, withSlot } from "../../base/algorithms/slots.js";
-import { QuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { FolderStore } from "./folder-store.js";
-import { Patience } from "./patience.js";
-import { type ByteRange, listAll, type Store, type StoredFile } from "./store.js";
-import { BROKER_USE, storeError, type Verb, within } from "./store-use.js";
+import { Slots, withSlot } from "../../base/algorithms/slots.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { FolderStore } from "./folder-store.ts";
+import { Patience } from "./patience.ts";
+import { type ByteRange, listAll, type Store, type StoredFile } from "./store.ts";
+import { BROKER_USE, storeError, type Verb, within } from "./store-use.ts";
 
 export interface SharedFolderOptions {
   /**

@@ -2,10 +2,10 @@
  * A backup waits out an outage. A broker gives up early, because its callers retry and its readers wait. Their errors
  * name different settings.
  */
-import { QuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { StoreFull } from "../../base/store-failures.js";
-import { abortable, withAnySignal } from "../../base/waiting.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { StoreFull } from "../../base/store-failures.ts";
+import { abortable, withAnySignal } from "../../base/waiting.ts";
 
 export type Verb = "write" | "read" | "list" | "delete";
 

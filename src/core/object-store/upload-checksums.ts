@@ -1,11 +1,11 @@
 /** The headers by which a service refuses a damaged upload. Object Lock requires one of them. */
 
 import { createHash, getFips } from "node:crypto";
-import { crc32 } from "../../base/algorithms/crc32.js";
-import { KIB, MIB } from "../../base/limits.js";
-import { zeroedBuffer } from "../../base/own-buffer.js";
-import { systemClock } from "../../base/system-ports.js";
-import type { HttpAnswer } from "./send-http.js";
+import { crc32 } from "../../base/algorithms/crc32.ts";
+import { KIB, MIB } from "../../base/limits.ts";
+import { zeroedBuffer } from "../../base/own-buffer.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import type { HttpAnswer } from "./send-http.ts";
 
 type Headers = Readonly<Record<string, string>>;
 

@@ -1,4 +1,4 @@
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 import {
   type LogIndex,
   logIndex,
@@ -7,17 +7,17 @@ import {
   type ReplicaId,
   type ReplicaSetId,
   type Term,
-} from "../../base/ids.js";
-import { EntryKind, type LogPosition, type SnapshotMeta } from "../consensus/types.js";
-import type { Frame, Log } from "../storage/log.js";
-import type { TrimmedEntries } from "../storage/log-verifier.js";
-import type { ReplicaStore, Snapshot } from "../storage/replica-store.js";
-import { Applier } from "./applier.js";
-import { LOST_ENTRIES_ADVICE } from "./frames.js";
-import type { Offloading, SnapshotPayload, StateMachine } from "./replica-ports.js";
-import type { ReplicationBudget } from "./replication-budget.js";
-import type { CutPolicy } from "./snapshot-plan.js";
-import { Snapshots } from "./snapshots.js";
+} from "../../base/ids.ts";
+import { EntryKind, type LogPosition, type SnapshotMeta } from "../consensus/types.ts";
+import type { Frame, Log } from "../storage/log.ts";
+import type { TrimmedEntries } from "../storage/log-verifier.ts";
+import type { ReplicaStore, Snapshot } from "../storage/replica-store.ts";
+import { Applier } from "./applier.ts";
+import { LOST_ENTRIES_ADVICE } from "./frames.ts";
+import type { Offloading, SnapshotPayload, StateMachine } from "./replica-ports.ts";
+import type { ReplicationBudget } from "./replication-budget.ts";
+import type { CutPolicy } from "./snapshot-plan.ts";
+import { Snapshots } from "./snapshots.ts";
 
 export interface AppliedStateOptions {
   readonly replicaSetId: ReplicaSetId;

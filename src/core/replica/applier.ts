@@ -1,13 +1,13 @@
-import type { Slots } from "../../base/algorithms/slots.js";
-import { assert } from "../../base/assert.js";
-import { QuireError } from "../../base/errors.js";
-import { indexPlus, type LogIndex, type Offset, type Term } from "../../base/ids.js";
-import { KIB, MIB } from "../../base/limits.js";
-import { endOffsetOf } from "../../base/records/frame.js";
-import { type Configuration, EntryKind } from "../consensus/types.js";
-import type { Frame, Log } from "../storage/log.js";
-import { decodeConfiguration } from "./configuration-codec.js";
-import type { StateMachine } from "./replica-ports.js";
+import type { Slots } from "../../base/algorithms/slots.ts";
+import { assert } from "../../base/assert.ts";
+import { QuireError } from "../../base/errors.ts";
+import { indexPlus, type LogIndex, type Offset, type Term } from "../../base/ids.ts";
+import { KIB, MIB } from "../../base/limits.ts";
+import { endOffsetOf } from "../../base/records/frame.ts";
+import { type Configuration, EntryKind } from "../consensus/types.ts";
+import type { Frame, Log } from "../storage/log.ts";
+import { decodeConfiguration } from "./configuration-codec.ts";
+import type { StateMachine } from "./replica-ports.ts";
 
 /** The maximum size of the frames that are taken from memory at a time. */
 const CACHED_BYTES_MAX = 4 * MIB;

@@ -2,10 +2,10 @@
  * Converts configurations to bytes and back, for `configuration` entries and for messages between brokers. The format
  * is JSON, because configurations are rare and people read them.
  */
-import { QuireError } from "../../base/errors.js";
-import { nodeId, replicaId } from "../../base/ids.js";
-import { quorumProblem } from "../../base/topics/quorum-settings.js";
-import type { Configuration, Member, QuorumSet } from "../consensus/types.js";
+import { QuireError } from "../../base/errors.ts";
+import { nodeId, replicaId } from "../../base/ids.ts";
+import { quorumProblem } from "../../base/topics/quorum-settings.ts";
+import type { Configuration, Member, QuorumSet } from "../consensus/types.ts";
 
 type MemberJson = readonly [replica: number, node: number];
 interface QuorumSetJson {

@@ -1,8 +1,8 @@
-import { Fifo } from "../../base/algorithms/fifo.js";
-import { unreachable } from "../../base/assert.js";
-import { QuireError } from "../../base/errors.js";
-import { type LogIndex, offset, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
-import type { Core } from "../consensus/core.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import { unreachable } from "../../base/assert.ts";
+import { QuireError } from "../../base/errors.ts";
+import { type LogIndex, offset, type ReplicaId, type ReplicaSetId } from "../../base/ids.ts";
+import type { Core } from "../consensus/core.ts";
 import type {
   Effect,
   Entry,
@@ -13,18 +13,18 @@ import type {
   Message,
   RequestId,
   SnapshotMeta,
-} from "../consensus/types.js";
-import type { Frame } from "../storage/log.js";
-import { AppliedState, type AppliedStateListener, type AppliedStateOptions } from "./applied-state.js";
-import { type FrameOptions, framesOf } from "./frames.js";
-import type { PendingRequests } from "./pending-requests.js";
-import { notLeader, proposalRefused, readOverdue, tooManyReads } from "./replica-errors.js";
-import type { LeaderHint, Payload, Peers, Placed, SnapshotPayload } from "./replica-ports.js";
-import type { ReplicationBudget } from "./replication-budget.js";
-import type { ReplicationDelays } from "./replication-delays.js";
-import { Replicator } from "./replicator.js";
-import type { UnsyncedShare } from "./unsynced-bytes.js";
-import type { WaitingProposals } from "./waiting-proposals.js";
+} from "../consensus/types.ts";
+import type { Frame } from "../storage/log.ts";
+import { AppliedState, type AppliedStateListener, type AppliedStateOptions } from "./applied-state.ts";
+import { type FrameOptions, framesOf } from "./frames.ts";
+import type { PendingRequests } from "./pending-requests.ts";
+import { notLeader, proposalRefused, readOverdue, tooManyReads } from "./replica-errors.ts";
+import type { LeaderHint, Payload, Peers, Placed, SnapshotPayload } from "./replica-ports.ts";
+import type { ReplicationBudget } from "./replication-budget.ts";
+import type { ReplicationDelays } from "./replication-delays.ts";
+import { Replicator } from "./replicator.ts";
+import type { UnsyncedShare } from "./unsynced-bytes.ts";
+import type { WaitingProposals } from "./waiting-proposals.ts";
 
 export interface CoreRunnerOptions extends AppliedStateOptions {
   readonly replicaSetId: ReplicaSetId;

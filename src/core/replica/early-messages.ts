@@ -1,5 +1,5 @@
-import type { NodeId, ReplicaSetId } from "../../base/ids.js";
-import type { ReplicaEnvelope } from "./replica-ports.js";
+import type { NodeId, ReplicaSetId } from "../../base/ids.ts";
+import type { ReplicaEnvelope } from "./replica-ports.ts";
 
 /** The maximum number of held pre-votes, and of noted replica sets. */
 const SETS_MAX = 4_096;

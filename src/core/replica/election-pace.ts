@@ -1,8 +1,8 @@
-import type { NodeId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import { Pace } from "./pace.js";
-import type { PaceLimits } from "./pace-limits.js";
-import type { LocalReplica } from "./replica.js";
+import type { NodeId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import { Pace } from "./pace.ts";
+import type { PaceLimits } from "./pace-limits.ts";
+import type { LocalReplica } from "./replica.ts";
 
 export interface ElectionPaceOptions {
   readonly self: NodeId;

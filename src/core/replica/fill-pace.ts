@@ -1,5 +1,5 @@
-import { MIB } from "../../base/limits.js";
-import { CatchUpPace, type CatchUpPaceOptions } from "../../base/scheduler/catch-up-pace.js";
+import { MIB } from "../../base/limits.ts";
+import { CatchUpPace, type CatchUpPaceOptions } from "../../base/scheduler/catch-up-pace.ts";
 
 /** Unused allowance is kept for this time. Timers fire late, and the rate would otherwise stay below the throttle. */
 const SAVED_MS_MAX = 50;

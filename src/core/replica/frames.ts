@@ -1,13 +1,13 @@
 /** Converts the entries of the consensus core to frames of the log, and back. */
-import { QuireError } from "../../base/errors.js";
-import type { Offset } from "../../base/ids.js";
-import type { ClusterTime } from "../../base/ports.js";
-import { bodyFormatOf, endOffsetOf } from "../../base/records/frame.js";
-import { plainHeader } from "../../base/records/record-batch.js";
-import { type Entry, EntryKind } from "../consensus/types.js";
-import type { Frame } from "../storage/log.js";
-import { decodeConfiguration, encodeConfiguration } from "./configuration-codec.js";
-import type { Payload, Proposal } from "./replica-ports.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Offset } from "../../base/ids.ts";
+import type { ClusterTime } from "../../base/ports.ts";
+import { bodyFormatOf, endOffsetOf } from "../../base/records/frame.ts";
+import { plainHeader } from "../../base/records/record-batch.ts";
+import { type Entry, EntryKind } from "../consensus/types.ts";
+import type { Frame } from "../storage/log.ts";
+import { decodeConfiguration, encodeConfiguration } from "./configuration-codec.ts";
+import type { Payload, Proposal } from "./replica-ports.ts";
 
 export interface FrameOptions {
   /** Returns the feature level of the cluster. From level 2 on, leaders create frames of version 2. */

@@ -1,10 +1,10 @@
-import { Fifo } from "../../base/algorithms/fifo.js";
-import type { NodeId, ReplicaSetId } from "../../base/ids.js";
-import { KIB } from "../../base/limits.js";
-import type { Clock } from "../../base/ports.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import type { PaceLimits } from "./pace-limits.js";
-import type { ReplicaEnvelope } from "./replica-ports.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import type { NodeId, ReplicaSetId } from "../../base/ids.ts";
+import { KIB } from "../../base/limits.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
+import type { PaceLimits } from "./pace-limits.ts";
+import type { ReplicaEnvelope } from "./replica-ports.ts";
 
 /** The maximum number of messages of a burst that pass the waiting ones in one turn of the event loop. */
 const PASSING_MAX = 64;

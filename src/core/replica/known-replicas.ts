@@ -1,6 +1,6 @@
-import { QuireError } from "../../base/errors.js";
-import type { ReplicaSetId } from "../../base/ids.js";
-import type { ReplicaRecord, ReplicaStore, StoredReplica } from "../storage/replica-store.js";
+import { QuireError } from "../../base/errors.ts";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import type { ReplicaRecord, ReplicaStore, StoredReplica } from "../storage/replica-store.ts";
 
 type Records = Map<ReplicaSetId, StoredReplica>;
 

@@ -1,5 +1,5 @@
-import type { NodeId, ReplicaSetId, Term } from "../../base/ids.js";
-import type { LocalReplica } from "./replica.js";
+import type { NodeId, ReplicaSetId, Term } from "../../base/ids.ts";
+import type { LocalReplica } from "./replica.ts";
 
 /** A broker's report on whether it leads a replica set. */
 export interface LeadershipClaim {

@@ -1,7 +1,7 @@
 import { setMaxListeners } from "node:events";
-import { QuireError } from "../../base/errors.js";
-import type { Term } from "../../base/ids.js";
-import type { Replica } from "./replica-ports.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Term } from "../../base/ids.ts";
+import type { Replica } from "./replica-ports.ts";
 
 /** What a feature keeps in memory while this broker leads: requests in progress, proposals and timers. */
 export interface LeaderState {

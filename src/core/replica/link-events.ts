@@ -1,13 +1,13 @@
-import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import { membersOf } from "../consensus/configuration.js";
-import type { Inbox } from "./inbox.js";
-import { type ClaimsOf, orphansOf } from "./leadership-claims.js";
-import { Pace } from "./pace.js";
-import type { PaceLimits } from "./pace-limits.js";
-import type { LocalReplica } from "./replica.js";
-import type { Peers, Replica } from "./replica-ports.js";
-import type { ReplicaTicker } from "./replica-ticker.js";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import { membersOf } from "../consensus/configuration.ts";
+import type { Inbox } from "./inbox.ts";
+import { type ClaimsOf, orphansOf } from "./leadership-claims.ts";
+import { Pace } from "./pace.ts";
+import type { PaceLimits } from "./pace-limits.ts";
+import type { LocalReplica } from "./replica.ts";
+import type { Peers, Replica } from "./replica-ports.ts";
+import type { ReplicaTicker } from "./replica-ticker.ts";
 
 export interface LinkEventsOptions {
   readonly self: NodeId;

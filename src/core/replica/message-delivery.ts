@@ -1,16 +1,16 @@
-import type { DiskHealth } from "../../base/cluster/disk-health.js";
-import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import type { CoreOptions } from "../consensus/types.js";
-import { EarlyMessages } from "./early-messages.js";
-import { Inbox } from "./inbox.js";
-import type { PaceLimits } from "./pace-limits.js";
-import type { ParkedReplicas } from "./parked-replicas.js";
-import type { LocalReplica } from "./replica.js";
-import { EntryKind, type ReplicaEnvelope } from "./replica-ports.js";
-import type { ReplicaTicker } from "./replica-ticker.js";
-import type { UnsyncedBytes } from "./unsynced-bytes.js";
+import type { DiskHealth } from "../../base/cluster/disk-health.ts";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
+import type { CoreOptions } from "../consensus/types.ts";
+import { EarlyMessages } from "./early-messages.ts";
+import { Inbox } from "./inbox.ts";
+import type { PaceLimits } from "./pace-limits.ts";
+import type { ParkedReplicas } from "./parked-replicas.ts";
+import type { LocalReplica } from "./replica.ts";
+import { EntryKind, type ReplicaEnvelope } from "./replica-ports.ts";
+import type { ReplicaTicker } from "./replica-ticker.ts";
+import type { UnsyncedBytes } from "./unsynced-bytes.ts";
 
 export interface MessageDeliveryOptions {
   readonly self: NodeId;

@@ -1,7 +1,7 @@
 import { inflateSync } from "node:zlib";
-import { type Slots, withSlot } from "../../base/algorithms/slots.js";
-import { assert } from "../../base/assert.js";
-import { QuireError } from "../../base/errors.js";
+import { type Slots, withSlot } from "../../base/algorithms/slots.ts";
+import { assert } from "../../base/assert.ts";
+import { QuireError } from "../../base/errors.ts";
 import {
   indexPlus,
   type LogIndex,
@@ -10,16 +10,16 @@ import {
   offset,
   type ReplicaId,
   term,
-} from "../../base/ids.js";
-import { KIB } from "../../base/limits.js";
-import type { Clock, Counter, Logger } from "../../base/ports.js";
-import { createCore } from "../consensus/core.js";
-import { type Configuration, type CoreOptions, EntryKind, type LogPosition } from "../consensus/types.js";
-import { isDamage, type Log, type LogCallbacks, type LogSettings } from "../storage/log.js";
-import type { ReplicaRecord, ReplicaStore, Snapshot } from "../storage/replica-store.js";
-import { decodeConfiguration } from "./configuration-codec.js";
-import type { FrameOptions } from "./frames.js";
-import { LocalReplica, type ReplicaEvents } from "./replica.js";
+} from "../../base/ids.ts";
+import { KIB } from "../../base/limits.ts";
+import type { Clock, Counter, Logger } from "../../base/ports.ts";
+import { createCore } from "../consensus/core.ts";
+import { type Configuration, type CoreOptions, EntryKind, type LogPosition } from "../consensus/types.ts";
+import { isDamage, type Log, type LogCallbacks, type LogSettings } from "../storage/log.ts";
+import type { ReplicaRecord, ReplicaStore, Snapshot } from "../storage/replica-store.ts";
+import { decodeConfiguration } from "./configuration-codec.ts";
+import type { FrameOptions } from "./frames.ts";
+import { LocalReplica, type ReplicaEvents } from "./replica.ts";
 import {
   type Payload,
   type Peers,
@@ -27,12 +27,12 @@ import {
   type ReplicaSpec,
   SLICED_SNAPSHOT_BYTES_MIN,
   type StateMachine,
-} from "./replica-ports.js";
-import type { ReplicationBudget } from "./replication-budget.js";
-import type { ReplicationDelays } from "./replication-delays.js";
-import { type CutPolicy, usableSnapshots } from "./snapshot-plan.js";
-import { installingKey } from "./snapshots.js";
-import type { UnsyncedShare } from "./unsynced-bytes.js";
+} from "./replica-ports.ts";
+import type { ReplicationBudget } from "./replication-budget.ts";
+import type { ReplicationDelays } from "./replication-delays.ts";
+import { type CutPolicy, usableSnapshots } from "./snapshot-plan.ts";
+import { installingKey } from "./snapshots.ts";
+import type { UnsyncedShare } from "./unsynced-bytes.ts";
 
 const LOG_BEGINNING: LogPosition = { index: logIndex(0), term: term(0) };
 /**

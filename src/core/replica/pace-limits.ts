@@ -1,4 +1,4 @@
-import { MIB } from "../../base/limits.js";
+import { MIB } from "../../base/limits.ts";
 
 /** Limits on the work that the replicas of one broker do at a time. The simulation lowers them to reach them. */
 export interface PaceLimits {

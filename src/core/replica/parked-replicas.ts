@@ -1,6 +1,6 @@
-import type { ReplicaSetId } from "../../base/ids.js";
-import type { StoredReplica } from "../storage/replica-store.js";
-import type { ParkedReplica, ParkedRows } from "./replica-ports.js";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import type { StoredReplica } from "../storage/replica-store.ts";
+import type { ParkedReplica, ParkedRows } from "./replica-ports.ts";
 
 /** The replicas of this broker that are closed because they are idle. `server/parking` decides which ones. */
 export class ParkedReplicas implements ParkedRows {

@@ -1,6 +1,6 @@
-import type { LogIndex } from "../../base/ids.js";
-import type { RequestId } from "../consensus/types.js";
-import type { Committed, Placed } from "./replica-ports.js";
+import type { LogIndex } from "../../base/ids.ts";
+import type { RequestId } from "../consensus/types.ts";
+import type { Committed, Placed } from "./replica-ports.ts";
 
 /** A proposal that is not in the log yet. */
 export interface ProposalRequest {

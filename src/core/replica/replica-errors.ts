@@ -1,7 +1,7 @@
-import { unreachable } from "../../base/assert.js";
-import { QuireError } from "../../base/errors.js";
-import type { ProposalRefusal } from "../consensus/types.js";
-import type { LeaderHint, Placed } from "./replica-ports.js";
+import { unreachable } from "../../base/assert.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { ProposalRefusal } from "../consensus/types.ts";
+import type { LeaderHint, Placed } from "./replica-ports.ts";
 
 export function notLeader(leader: LeaderHint | null): QuireError {
   if (leader === null)

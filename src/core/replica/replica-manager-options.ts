@@ -1,14 +1,14 @@
-import type { ReplicaSetId } from "../../base/ids.js";
-import type { Logger, Metrics, Random } from "../../base/ports.js";
-import type { CoreOptions } from "../consensus/types.js";
-import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
-import type { FillPace } from "./fill-pace.js";
-import type { FrameOptions } from "./frames.js";
-import type { MessageDeliveryOptions } from "./message-delivery.js";
-import type { LogFactory } from "./open-replica.js";
-import type { PaceLimits } from "./pace-limits.js";
-import type { Peers, Replica, StateMachine } from "./replica-ports.js";
-import type { CutPolicy } from "./snapshot-plan.js";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import type { Logger, Metrics, Random } from "../../base/ports.ts";
+import type { CoreOptions } from "../consensus/types.ts";
+import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.ts";
+import type { FillPace } from "./fill-pace.ts";
+import type { FrameOptions } from "./frames.ts";
+import type { MessageDeliveryOptions } from "./message-delivery.ts";
+import type { LogFactory } from "./open-replica.ts";
+import type { PaceLimits } from "./pace-limits.ts";
+import type { Peers, Replica, StateMachine } from "./replica-ports.ts";
+import type { CutPolicy } from "./snapshot-plan.ts";
 
 export interface ReplicaManagerOptions extends FrameOptions, MessageDeliveryOptions {
   readonly store: ReplicaStore;

@@ -1,20 +1,20 @@
-import { Slots } from "../../base/algorithms/slots.js";
-import { assert } from "../../base/assert.js";
-import { QuireError } from "../../base/errors.js";
-import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
-import type { Counter } from "../../base/ports.js";
-import type { CoreOptions } from "../consensus/types.js";
-import type { LogSettings } from "../storage/log.js";
-import type { Parking, ReplicaRecord } from "../storage/replica-store.js";
-import { KnownReplicas, refuseOlder } from "./known-replicas.js";
-import type { LeadershipClaim } from "./leadership-claims.js";
-import { LinkEvents } from "./link-events.js";
-import { MessageDelivery } from "./message-delivery.js";
-import { hasOtherVoters, openReplica, setAside } from "./open-replica.js";
-import { PACE_LIMITS } from "./pace-limits.js";
-import { isParked, ParkedReplicas } from "./parked-replicas.js";
-import type { LocalReplica } from "./replica.js";
-import type { ReplicaManagerOptions } from "./replica-manager-options.js";
+import { Slots } from "../../base/algorithms/slots.ts";
+import { assert } from "../../base/assert.ts";
+import { QuireError } from "../../base/errors.ts";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.ts";
+import type { Counter } from "../../base/ports.ts";
+import type { CoreOptions } from "../consensus/types.ts";
+import type { LogSettings } from "../storage/log.ts";
+import type { Parking, ReplicaRecord } from "../storage/replica-store.ts";
+import { KnownReplicas, refuseOlder } from "./known-replicas.ts";
+import type { LeadershipClaim } from "./leadership-claims.ts";
+import { LinkEvents } from "./link-events.ts";
+import { MessageDelivery } from "./message-delivery.ts";
+import { hasOtherVoters, openReplica, setAside } from "./open-replica.ts";
+import { PACE_LIMITS } from "./pace-limits.ts";
+import { isParked, ParkedReplicas } from "./parked-replicas.ts";
+import type { LocalReplica } from "./replica.ts";
+import type { ReplicaManagerOptions } from "./replica-manager-options.ts";
 import type {
   Replica,
   ReplicaEnvelope,
@@ -22,12 +22,12 @@ import type {
   ReplicaSpec,
   ReplicasWatcher,
   WatchedReplicas,
-} from "./replica-ports.js";
-import { ReplicaTasks } from "./replica-tasks.js";
-import { ReplicaTicker } from "./replica-ticker.js";
-import { ReplicationBudget } from "./replication-budget.js";
-import { ReplicationDelays } from "./replication-delays.js";
-import { UnsyncedShare } from "./unsynced-bytes.js";
+} from "./replica-ports.ts";
+import { ReplicaTasks } from "./replica-tasks.ts";
+import { ReplicaTicker } from "./replica-ticker.ts";
+import { ReplicationBudget } from "./replication-budget.ts";
+import { ReplicationDelays } from "./replication-delays.ts";
+import { UnsyncedShare } from "./unsynced-bytes.ts";
 
 const STOPS_MAX = 16;
 

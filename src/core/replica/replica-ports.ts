@@ -4,11 +4,11 @@
  * which sends messages to other brokers.
  */
 
-import type { LogIndex, NodeId, Offset, ReplicaId, ReplicaSetId, Term } from "../../base/ids.js";
-import { KIB } from "../../base/limits.js";
-import type { BodyFormatCode } from "../../base/records/frame.js";
-import type { RecordBatchHeader, RecordIndex } from "../../base/records/record-batch.js";
-import type { Seed } from "../../base/topics/stored-topics.js";
+import type { LogIndex, NodeId, Offset, ReplicaId, ReplicaSetId, Term } from "../../base/ids.ts";
+import { KIB } from "../../base/limits.ts";
+import type { BodyFormatCode } from "../../base/records/frame.ts";
+import type { RecordBatchHeader, RecordIndex } from "../../base/records/record-batch.ts";
+import type { Seed } from "../../base/topics/stored-topics.ts";
 import type {
   Configuration,
   EntryKindCode,
@@ -18,12 +18,12 @@ import type {
   QuorumSet,
   Role,
   SnapshotMeta,
-} from "../consensus/types.js";
-import type { Frame, Log, LogSettings, ReadDetail } from "../storage/log.js";
-import type { Parking, ReplicaRecord } from "../storage/replica-store.js";
-import type { Leadership } from "./leadership.js";
+} from "../consensus/types.ts";
+import type { Frame, Log, LogSettings, ReadDetail } from "../storage/log.ts";
+import type { Parking, ReplicaRecord } from "../storage/replica-store.ts";
+import type { Leadership } from "./leadership.ts";
 
-export type { LeaderState, Leadership } from "./leadership.js";
+export type { LeaderState, Leadership } from "./leadership.ts";
 
 /** The content of a new entry. `batch` is present exactly when `kind` is `records`. */
 export interface Proposal {
@@ -322,7 +322,7 @@ export interface PeerEvents {
   onPeerDown(nodeId: NodeId, why: "closed" | "silent"): void;
 }
 
-export { EntryKind } from "../consensus/types.js";
+export { EntryKind } from "../consensus/types.ts";
 /**
  * Exported again, because the import rules do not let all users of these ports import the files that define these
  * types.

@@ -1,4 +1,4 @@
-import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../base/ids.js";
+import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../base/ids.ts";
 
 /** The kind of data in the log of a replica set. It determines the state machine that applies the log. */
 export type ReplicaSetKind = "metadata" | "partition";

@@ -1,4 +1,4 @@
-import type { ReplicaSetId } from "../../base/ids.js";
+import type { ReplicaSetId } from "../../base/ids.ts";
 
 /** Runs the tasks of one replica set one after the other, because its log must not be opened while it is removed. */
 export class ReplicaTasks {

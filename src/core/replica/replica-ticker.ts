@@ -1,12 +1,12 @@
-import type { DiskHealth } from "../../base/cluster/disk-health.js";
-import { METADATA_REPLICA_SET, type NodeId } from "../../base/ids.js";
-import type { Clock, Timer } from "../../base/ports.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import type { CoreOptions } from "../consensus/types.js";
-import { ElectionPace } from "./election-pace.js";
-import type { PaceLimits } from "./pace-limits.js";
-import type { LocalReplica } from "./replica.js";
-import { SickCampaigns } from "./sick-campaigns.js";
+import type { DiskHealth } from "../../base/cluster/disk-health.ts";
+import { METADATA_REPLICA_SET, type NodeId } from "../../base/ids.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
+import type { CoreOptions } from "../consensus/types.ts";
+import { ElectionPace } from "./election-pace.ts";
+import type { PaceLimits } from "./pace-limits.ts";
+import type { LocalReplica } from "./replica.ts";
+import { SickCampaigns } from "./sick-campaigns.ts";
 
 /** The number of ticks in a round above which replicas with a live leader skip rounds. */
 const ROUND_TICKS_MAX = 256;

@@ -1,15 +1,15 @@
-import { InvariantError } from "../../base/assert.js";
-import { QuireError } from "../../base/errors.js";
-import type { LogIndex, Offset, ReplicaId, ReplicaSetId, Term } from "../../base/ids.js";
-import type { Clock, Counter, Logger } from "../../base/ports.js";
-import type { Core } from "../consensus/core.js";
-import type { Configuration, Event, LogPosition, MemberProgress, Role } from "../consensus/types.js";
-import type { Log } from "../storage/log.js";
-import type { TrimmedEntries } from "../storage/log-verifier.js";
-import { CoreRunner, type CoreRunnerListener, type CoreRunnerOptions, type RoleChange } from "./core-runner.js";
-import { Leadership } from "./leadership.js";
-import { PendingRequests } from "./pending-requests.js";
-import { notLeader, unknownOutcome } from "./replica-errors.js";
+import { InvariantError } from "../../base/assert.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { LogIndex, Offset, ReplicaId, ReplicaSetId, Term } from "../../base/ids.ts";
+import type { Clock, Counter, Logger } from "../../base/ports.ts";
+import type { Core } from "../consensus/core.ts";
+import type { Configuration, Event, LogPosition, MemberProgress, Role } from "../consensus/types.ts";
+import type { Log } from "../storage/log.ts";
+import type { TrimmedEntries } from "../storage/log-verifier.ts";
+import { CoreRunner, type CoreRunnerListener, type CoreRunnerOptions, type RoleChange } from "./core-runner.ts";
+import { Leadership } from "./leadership.ts";
+import { PendingRequests } from "./pending-requests.ts";
+import { notLeader, unknownOutcome } from "./replica-errors.ts";
 import type {
   Committed,
   LeaderHint,
@@ -19,8 +19,8 @@ import type {
   ProposeOptions,
   Replica,
   StateMachine,
-} from "./replica-ports.js";
-import { WaitingProposals } from "./waiting-proposals.js";
+} from "./replica-ports.ts";
+import { WaitingProposals } from "./waiting-proposals.ts";
 
 /** The ticks for which a reader counts. They last 5 s by default, and do not pass while the replica sleeps. */
 const READER_TICKS = 100;

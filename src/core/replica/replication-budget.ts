@@ -1,8 +1,8 @@
-import { Fifo } from "../../base/algorithms/fifo.js";
-import { Slots } from "../../base/algorithms/slots.js";
-import type { NodeId } from "../../base/ids.js";
-import { limits } from "../../base/limits.js";
-import type { FillPace } from "./fill-pace.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import { Slots } from "../../base/algorithms/slots.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { limits } from "../../base/limits.ts";
+import type { FillPace } from "./fill-pace.ts";
 
 /**
  * The maximum number of concurrent reads from disk for followers. Each one reads about half a megabyte, or one larger

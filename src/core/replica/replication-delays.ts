@@ -1,5 +1,5 @@
-import type { LogIndex, NodeId } from "../../base/ids.js";
-import type { Clock, Histogram, Metrics } from "../../base/ports.js";
+import type { LogIndex, NodeId } from "../../base/ids.ts";
+import type { Clock, Histogram, Metrics } from "../../base/ports.ts";
 
 /**
  * Measures how long each other broker takes to have entries on its disk. A slow disk or a slow network link shows as

@@ -1,13 +1,13 @@
-import { indexPlus, type LogIndex, type ReplicaId, type Term } from "../../base/ids.js";
-import { KIB, limits, MIB } from "../../base/limits.js";
-import { isLarge } from "../../base/topics/size-limits.js";
-import { type Effect, EntryKind, type Event, type Member, type Message } from "../consensus/types.js";
-import type { Frame, Log } from "../storage/log.js";
-import type { Snapshot } from "../storage/replica-store.js";
-import { entryOf } from "./frames.js";
-import type { Payload, Peers } from "./replica-ports.js";
-import type { Inflight, ReplicationBudget } from "./replication-budget.js";
-import type { ReplicationDelay, ReplicationDelays } from "./replication-delays.js";
+import { indexPlus, type LogIndex, type ReplicaId, type Term } from "../../base/ids.ts";
+import { KIB, limits, MIB } from "../../base/limits.ts";
+import { isLarge } from "../../base/topics/size-limits.ts";
+import { type Effect, EntryKind, type Event, type Member, type Message } from "../consensus/types.ts";
+import type { Frame, Log } from "../storage/log.ts";
+import type { Snapshot } from "../storage/replica-store.ts";
+import { entryOf } from "./frames.ts";
+import type { Payload, Peers } from "./replica-ports.ts";
+import type { Inflight, ReplicationBudget } from "./replication-budget.ts";
+import type { ReplicationDelay, ReplicationDelays } from "./replication-delays.ts";
 
 /** The maximum size of the frames in one append message. A single frame may be larger. */
 const APPEND_BYTES_MAX = limits.sharedMessageBytes;

@@ -1,6 +1,6 @@
-import type { DiskHealth } from "../../base/cluster/disk-health.js";
-import type { NodeId } from "../../base/ids.js";
-import type { LocalReplica } from "./replica.js";
+import type { DiskHealth } from "../../base/cluster/disk-health.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { LocalReplica } from "./replica.ts";
 
 interface SickCampaignsOptions {
   readonly self: NodeId;

@@ -1,8 +1,8 @@
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import type { LogIndex } from "../../base/ids.js";
-import { MIB } from "../../base/limits.js";
-import type { Log } from "../storage/log.js";
-import type { Snapshot } from "../storage/replica-store.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import type { LogIndex } from "../../base/ids.ts";
+import { MIB } from "../../base/limits.ts";
+import type { Log } from "../storage/log.ts";
+import type { Snapshot } from "../storage/replica-store.ts";
 
 /**
  * The number of applied bytes after which a new snapshot is taken. A restart applies at most about this many bytes

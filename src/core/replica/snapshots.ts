@@ -1,9 +1,9 @@
-import { type LogIndex, logIndex, type Offset, type ReplicaSetId } from "../../base/ids.js";
-import type { LogPosition, SnapshotMeta } from "../consensus/types.js";
-import type { Log } from "../storage/log.js";
-import type { ReplicaStore, Snapshot } from "../storage/replica-store.js";
-import type { SnapshotPayload } from "./replica-ports.js";
-import { type CutPolicy, SnapshotPlan } from "./snapshot-plan.js";
+import { type LogIndex, logIndex, type Offset, type ReplicaSetId } from "../../base/ids.ts";
+import type { LogPosition, SnapshotMeta } from "../consensus/types.ts";
+import type { Log } from "../storage/log.ts";
+import type { ReplicaStore, Snapshot } from "../storage/replica-store.ts";
+import type { SnapshotPayload } from "./replica-ports.ts";
+import { type CutPolicy, SnapshotPlan } from "./snapshot-plan.ts";
 
 /**
  * Returns the key under which the store has a mark while the installation of a snapshot is unfinished.

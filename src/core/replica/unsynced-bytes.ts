@@ -1,5 +1,5 @@
-import type { LogIndex } from "../../base/ids.js";
-import type { Frame, Log } from "../storage/log.js";
+import type { LogIndex } from "../../base/ids.ts";
+import type { Frame, Log } from "../storage/log.ts";
 
 /** An estimate of the memory that an entry takes in addition to its body. */
 const ENTRY_OVERHEAD_BYTES = 256;

@@ -1,8 +1,8 @@
-import { Fifo } from "../../base/algorithms/fifo.js";
-import type { LogIndex, Term } from "../../base/ids.js";
-import type { LogPosition } from "../consensus/types.js";
-import { notWritten, unknownOutcome } from "./replica-errors.js";
-import type { Committed, Placed } from "./replica-ports.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import type { LogIndex, Term } from "../../base/ids.ts";
+import type { LogPosition } from "../consensus/types.ts";
+import { notWritten, unknownOutcome } from "./replica-errors.ts";
+import type { Committed, Placed } from "./replica-ports.ts";
 
 /** The number of ticks without leadership after which waiting proposals fail with an unknown outcome. */
 export const ORPHAN_TICKS = 40;

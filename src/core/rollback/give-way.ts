@@ -1,15 +1,15 @@
-import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import type { MetadataState } from "../cluster/metadata/metadata-state.js";
-import type { LocalReplicaManager } from "../replica/replica-manager.js";
-import { isDamage, type LogSettings } from "../storage/log.js";
-import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
-import type { SegmentedLogs } from "../storage/segmented-logs.js";
-import type { Verdict } from "./greeting.js";
-import { inGroups } from "./in-groups.js";
-import { type LogOutline, outlineOf } from "./log-outline.js";
-import { type Loss, type LostRecords, lossOf } from "./lost-records.js";
-import type { Stamps } from "./stamps.js";
+import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { MetadataState } from "../cluster/metadata/metadata-state.ts";
+import type { LocalReplicaManager } from "../replica/replica-manager.ts";
+import { isDamage, type LogSettings } from "../storage/log.ts";
+import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.ts";
+import type { SegmentedLogs } from "../storage/segmented-logs.ts";
+import type { Verdict } from "./greeting.ts";
+import { inGroups } from "./in-groups.ts";
+import { type LogOutline, outlineOf } from "./log-outline.ts";
+import { type Loss, type LostRecords, lossOf } from "./lost-records.ts";
+import type { Stamps } from "./stamps.ts";
 
 export interface GiveWayOptions {
   readonly stamps: Stamps;

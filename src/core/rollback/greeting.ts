@@ -1,6 +1,6 @@
 /** What brokers tell each other about their stamps. It travels as JSON, in the Hello of a link and after each stamp. */
-import type { ReplicaSetId } from "../../base/ids.js";
-import type { Run, Sighting, Timeline } from "./timeline.js";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import type { Run, Sighting, Timeline } from "./timeline.ts";
 
 /** The decision of a broker that has learned of its own rollback. */
 export interface Verdict {

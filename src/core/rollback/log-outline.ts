@@ -1,7 +1,7 @@
 /** Finds where two logs of one replica set part, although a rollback may have let both use the same terms. */
-import { assert } from "../../base/assert.js";
-import { indexPlus, type LogIndex, type Term } from "../../base/ids.js";
-import type { Frame, Log } from "../storage/log.js";
+import { assert } from "../../base/assert.ts";
+import { indexPlus, type LogIndex, type Term } from "../../base/ids.ts";
+import type { Frame, Log } from "../storage/log.ts";
 
 /** The entries of one term. Their fingerprints differ from those of another leader of the same term. */
 interface TermOutline {

@@ -1,12 +1,12 @@
-import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../base/ids.js";
-import type { Clock, Logger, Timer } from "../../base/ports.js";
-import type { MetadataState } from "../cluster/metadata/metadata-state.js";
-import type { LossReport } from "../links/broker-report.js";
-import type { Replica } from "../replica/replica-ports.js";
-import { decodeCheckedJson, encodeCheckedJson } from "../storage/checked-json.js";
-import { type Files, makeLastingPath, replaceFile } from "../storage/files.js";
-import { logKeyOf, type ReplicaRecord } from "../storage/replica-store.js";
-import { firstLostOffset, type LogOutline } from "./log-outline.js";
+import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../base/ids.ts";
+import type { Clock, Logger, Timer } from "../../base/ports.ts";
+import type { MetadataState } from "../cluster/metadata/metadata-state.ts";
+import type { LossReport } from "../links/broker-report.ts";
+import type { Replica } from "../replica/replica-ports.ts";
+import { decodeCheckedJson, encodeCheckedJson } from "../storage/checked-json.ts";
+import { type Files, makeLastingPath, replaceFile } from "../storage/files.ts";
+import { logKeyOf, type ReplicaRecord } from "../storage/replica-store.ts";
+import { firstLostOffset, type LogOutline } from "./log-outline.ts";
 
 export const LOST_RECORDS_FOLDER = "lost-records";
 export const ABOUT_LOSS = "about";

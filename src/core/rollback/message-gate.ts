@@ -1,5 +1,5 @@
-import type { NodeId } from "../../base/ids.js";
-import type { Clock, Timer } from "../../base/ports.js";
+import type { NodeId } from "../../base/ids.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
 
 /** Later messages are dropped, as if they were lost. */
 const HELD_MAX = 10_000;

@@ -1,8 +1,8 @@
-import type { Clock, Logger, Random } from "../../base/ports.js";
-import type { DataFolder } from "../storage/data-folder.js";
-import type { Files } from "../storage/files.js";
-import { countLostWrites, noteWrites } from "../storage/write-note.js";
-import { Stamps } from "./stamps.js";
+import type { Clock, Logger, Random } from "../../base/ports.ts";
+import type { DataFolder } from "../storage/data-folder.ts";
+import type { Files } from "../storage/files.ts";
+import { countLostWrites, noteWrites } from "../storage/write-note.ts";
+import { Stamps } from "./stamps.ts";
 
 interface OpenStampsOptions {
   readonly files: Files;

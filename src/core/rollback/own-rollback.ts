@@ -1,14 +1,14 @@
-import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../base/ids.js";
-import type { Clock, Logger } from "../../base/ports.js";
-import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
-import { membersOf } from "../consensus/configuration.js";
-import type { LocalReplicaManager } from "../replica/replica-manager.js";
-import type { Replica } from "../replica/replica-ports.js";
-import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
-import { inGroups } from "./in-groups.js";
-import { type LostRecords, lossOf } from "./lost-records.js";
-import type { Stamps } from "./stamps.js";
-import type { Run } from "./timeline.js";
+import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../base/ids.ts";
+import type { Clock, Logger } from "../../base/ports.ts";
+import type { MetadataMachine } from "../cluster/metadata/metadata-machine.ts";
+import { membersOf } from "../consensus/configuration.ts";
+import type { LocalReplicaManager } from "../replica/replica-manager.ts";
+import type { Replica } from "../replica/replica-ports.ts";
+import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.ts";
+import { inGroups } from "./in-groups.ts";
+import { type LostRecords, lossOf } from "./lost-records.ts";
+import type { Stamps } from "./stamps.ts";
+import type { Run } from "./timeline.ts";
 
 export interface OwnRollbackOptions {
   readonly stamps: Stamps;

@@ -1,8 +1,8 @@
-import { type LogIndex, logIndex, type ReplicaId, type ReplicaSetId, type Term, term } from "../../base/ids.js";
-import { isVoterOf } from "../consensus/configuration.js";
-import type { Replica } from "../replica/replica-ports.js";
-import type { Log } from "../storage/log.js";
-import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
+import { type LogIndex, logIndex, type ReplicaId, type ReplicaSetId, type Term, term } from "../../base/ids.ts";
+import { isVoterOf } from "../consensus/configuration.ts";
+import type { Replica } from "../replica/replica-ports.ts";
+import type { Log } from "../storage/log.ts";
+import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.ts";
 
 /** What the database knows about one replica, apart from its log. */
 interface Mark {

@@ -1,9 +1,9 @@
-import { type NodeId, nodeId } from "../../base/ids.js";
-import type { Clock, Random, Timer } from "../../base/ports.js";
-import type { ReplicaStore } from "../storage/replica-store.js";
-import type { Greeting, Verdict } from "./greeting.js";
-import { ReplicaMarks } from "./replica-marks.js";
-import { type Run, type Sighting, type Timeline, withRun } from "./timeline.js";
+import { type NodeId, nodeId } from "../../base/ids.ts";
+import type { Clock, Random, Timer } from "../../base/ports.ts";
+import type { ReplicaStore } from "../storage/replica-store.ts";
+import type { Greeting, Verdict } from "./greeting.ts";
+import { ReplicaMarks } from "./replica-marks.ts";
+import { type Run, type Sighting, type Timeline, withRun } from "./timeline.ts";
 
 interface StampsOptions {
   readonly store: Pick<ReplicaStore, "get" | "put">;

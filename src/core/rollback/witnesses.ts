@@ -1,9 +1,9 @@
-import { QuireError } from "../../base/errors.js";
-import { type NodeId, nodeId } from "../../base/ids.js";
-import type { Logger } from "../../base/ports.js";
-import { decodeGreeting, encodeGreeting, type Greeting, type Verdict } from "./greeting.js";
-import type { Stamps } from "./stamps.js";
-import { areRivals, continues, findFork, isAhead, type Run, type Sighting } from "./timeline.js";
+import { QuireError } from "../../base/errors.ts";
+import { type NodeId, nodeId } from "../../base/ids.ts";
+import type { Logger } from "../../base/ports.ts";
+import { decodeGreeting, encodeGreeting, type Greeting, type Verdict } from "./greeting.ts";
+import type { Stamps } from "./stamps.ts";
+import { areRivals, continues, findFork, isAhead, type Run, type Sighting } from "./timeline.ts";
 
 export interface WitnessesOptions {
   readonly self: { readonly nodeId: NodeId; readonly incarnation: string };

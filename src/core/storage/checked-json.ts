@@ -1,4 +1,4 @@
-import { crc32 } from "../../base/algorithms/crc32.js";
+import { crc32 } from "../../base/algorithms/crc32.ts";
 
 /**
  * Encodes a value as the contents of a small file that people can read and the broker can check. The contents are eight

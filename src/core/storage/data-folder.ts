@@ -1,8 +1,8 @@
-import { QuireError } from "../../base/errors.js";
-import type { NodeId } from "../../base/ids.js";
-import type { Logger, Random } from "../../base/ports.js";
-import { type Files, makeLastingFolder } from "./files.js";
-import { lockFolder } from "./folder-lock.js";
+import { QuireError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { Logger, Random } from "../../base/ports.ts";
+import { type Files, makeLastingFolder } from "./files.ts";
+import { lockFolder } from "./folder-lock.ts";
 import {
   type Identity,
   inCluster,
@@ -13,9 +13,9 @@ import {
   withFormat,
   writeIdentity,
   writeIdentityCopy,
-} from "./identity.js";
-import { isOutOfSpace } from "./is-out-of-space.js";
-import type { OpenStore, ReplicaStore } from "./replica-store.js";
+} from "./identity.ts";
+import { isOutOfSpace } from "./is-out-of-space.ts";
+import type { OpenStore, ReplicaStore } from "./replica-store.ts";
 
 const LOGS = "logs";
 

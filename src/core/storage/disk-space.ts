@@ -1,6 +1,6 @@
-import type { DiskRoom } from "../../base/cluster/disk-room.js";
-import type { Clock, Timer } from "../../base/ports.js";
-import type { FileSystemSpace, Files } from "./files.js";
+import type { DiskRoom } from "../../base/cluster/disk-room.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
+import type { FileSystemSpace, Files } from "./files.ts";
 
 interface DiskSpaceOptions {
   readonly files: Files;

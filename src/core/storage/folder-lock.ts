@@ -1,6 +1,6 @@
-import { QuireError } from "../../base/errors.js";
-import { type Files, makeLastingPath, writeFile } from "./files.js";
-import type { OpenStore, ReplicaStore } from "./replica-store.js";
+import { QuireError } from "../../base/errors.ts";
+import { type Files, makeLastingPath, writeFile } from "./files.ts";
+import type { OpenStore, ReplicaStore } from "./replica-store.ts";
 
 const DATABASE = "db";
 const NOTE = "broker.pid";

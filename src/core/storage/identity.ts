@@ -1,8 +1,8 @@
-import { QuireError } from "../../base/errors.js";
-import type { NodeId } from "../../base/ids.js";
-import { decodeCheckedJson, encodeCheckedJson } from "./checked-json.js";
-import { type Files, replaceFile } from "./files.js";
-import type { ReplicaStore } from "./replica-store.js";
+import { QuireError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { decodeCheckedJson, encodeCheckedJson } from "./checked-json.ts";
+import { type Files, replaceFile } from "./files.ts";
+import type { ReplicaStore } from "./replica-store.ts";
 
 /**
  * The first format of a data folder, and the only one that release 0.1.0 knows. A folder gets format 2 before a broker

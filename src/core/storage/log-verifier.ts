@@ -1,6 +1,6 @@
 /** The port through which the files of a log are verified and repaired while the log is in use. */
-import type { LogIndex, Offset, Term } from "../../base/ids.js";
-import type { Frame } from "../../base/records/frame.js";
+import type { LogIndex, Offset, Term } from "../../base/ids.ts";
+import type { Frame } from "../../base/records/frame.ts";
 
 /**
  * No method calls `LogCallbacks.onDamaged`, so damage that only a verification has found never stops a replica. All

@@ -3,16 +3,16 @@
  * tests in memory. Both pass the contract suite in `test/core/storage/log-contract.ts`.
  */
 
-import { QuireError } from "../../base/errors.js";
-import type { LogIndex, Offset, Term } from "../../base/ids.js";
-import { KIB } from "../../base/limits.js";
-import { ownBuffer } from "../../base/own-buffer.js";
-import type { Moment } from "../../base/ports.js";
-import type { Frame } from "../../base/records/frame.js";
-import type { Doubt, LogPosition, TermRun } from "../consensus/types.js";
-import type { LogVerifier } from "./log-verifier.js";
+import { QuireError } from "../../base/errors.ts";
+import type { LogIndex, Offset, Term } from "../../base/ids.ts";
+import { KIB } from "../../base/limits.ts";
+import { ownBuffer } from "../../base/own-buffer.ts";
+import type { Moment } from "../../base/ports.ts";
+import type { Frame } from "../../base/records/frame.ts";
+import type { Doubt, LogPosition, TermRun } from "../consensus/types.ts";
+import type { LogVerifier } from "./log-verifier.ts";
 
-export type { Frame } from "../../base/records/frame.js";
+export type { Frame } from "../../base/records/frame.ts";
 
 export interface Log {
   /** The position of the entry before the first one that is kept; (0, 0) if the log begins with entry 1. */

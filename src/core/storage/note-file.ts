@@ -1,5 +1,5 @@
-import type { Clock, Timer } from "../../base/ports.js";
-import { type OpenFile, syncFile, writeFully } from "./files.js";
+import type { Clock, Timer } from "../../base/ports.ts";
+import { type OpenFile, syncFile, writeFully } from "./files.ts";
 
 export interface Note {
   readonly bytes: Buffer;

@@ -1,5 +1,5 @@
-import { MIB } from "../../base/limits.js";
-import type { Files } from "./files.js";
+import { MIB } from "../../base/limits.ts";
+import type { Files } from "./files.ts";
 
 const STEP_BYTES = MIB;
 

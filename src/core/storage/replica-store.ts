@@ -2,8 +2,8 @@
  * The port for the keyed data of one broker, such as the hard states and snapshots of its replicas. The adapter is
  * `database/level-store.ts`, where the changes of many replicas share a write and a sync.
  */
-import type { LogIndex, Offset, ReplicaId, ReplicaSetId, Term } from "../../base/ids.js";
-import type { HardState, SnapshotMeta } from "../consensus/types.js";
+import type { LogIndex, Offset, ReplicaId, ReplicaSetId, Term } from "../../base/ids.ts";
+import type { HardState, SnapshotMeta } from "../consensus/types.ts";
 
 export interface Snapshot extends SnapshotMeta {
   /** The offset of the first record after the snapshot. */

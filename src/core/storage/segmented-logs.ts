@@ -1,19 +1,19 @@
-import type { Clock, ClusterTime, Histogram, Metrics } from "../../base/ports.js";
-import { type BackgroundLane, Scheduler } from "../../base/scheduler/scheduler.js";
-import { TailCache } from "./cache/tail-cache.js";
-import { RetryingFiles } from "./disk/retrying-files.js";
-import { type Files, makeLastingFolder } from "./files.js";
-import { JOURNAL_LIMITS, type Journal, openJournal } from "./journal/journal.js";
-import type { Log, LogCallbacks, LogSettings } from "./log.js";
-import { logKeyOf, type ReplicaRecord, type ReplicaStore } from "./replica-store.js";
-import { type EndNote, LogEnds } from "./segments/log-ends.js";
-import { openSegmentedLog } from "./segments/open-segmented-log.js";
-import { OpenSegments } from "./segments/open-segments.js";
-import type { SegmentedLog } from "./segments/segmented-log.js";
-import { SharedFolder } from "./shared-folder.js";
-import { FailureMarks } from "./small/failure-marks.js";
-import type { SmallFolder } from "./small/small-folder.js";
-import { SmallLogs } from "./small/small-logs.js";
+import type { Clock, ClusterTime, Histogram, Metrics } from "../../base/ports.ts";
+import { type BackgroundLane, Scheduler } from "../../base/scheduler/scheduler.ts";
+import { TailCache } from "./cache/tail-cache.ts";
+import { RetryingFiles } from "./disk/retrying-files.ts";
+import { type Files, makeLastingFolder } from "./files.ts";
+import { JOURNAL_LIMITS, type Journal, openJournal } from "./journal/journal.ts";
+import type { Log, LogCallbacks, LogSettings } from "./log.ts";
+import { logKeyOf, type ReplicaRecord, type ReplicaStore } from "./replica-store.ts";
+import { type EndNote, LogEnds } from "./segments/log-ends.ts";
+import { openSegmentedLog } from "./segments/open-segmented-log.ts";
+import { OpenSegments } from "./segments/open-segments.ts";
+import type { SegmentedLog } from "./segments/segmented-log.ts";
+import { SharedFolder } from "./shared-folder.ts";
+import { FailureMarks } from "./small/failure-marks.ts";
+import type { SmallFolder } from "./small/small-folder.ts";
+import { SmallLogs } from "./small/small-logs.ts";
 
 interface SegmentedLogsOptions {
   readonly files: Files;

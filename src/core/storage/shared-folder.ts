@@ -1,4 +1,4 @@
-import type { Files } from "./files.js";
+import type { Files } from "./files.ts";
 
 /**
  * A folder in which several callers change names concurrently. After a failed sync, the kernel may treat all changed

@@ -2,8 +2,8 @@
  * The file in which a broker regularly saves the cluster time. A starting broker compares its clock with the saved
  * time. The file may be missing.
  */
-import { decodeCheckedJson, encodeCheckedJson } from "./checked-json.js";
-import { type Files, replaceFile } from "./files.js";
+import { decodeCheckedJson, encodeCheckedJson } from "./checked-json.ts";
+import { type Files, replaceFile } from "./files.ts";
 
 const NAME = "time";
 

@@ -1,8 +1,8 @@
-import type { Clock } from "../../base/ports.js";
-import { decodeCheckedJson, encodeCheckedJson } from "./checked-json.js";
-import type { Files } from "./files.js";
-import { NoteFile } from "./note-file.js";
-import type { ReplicaStore } from "./replica-store.js";
+import type { Clock } from "../../base/ports.ts";
+import { decodeCheckedJson, encodeCheckedJson } from "./checked-json.ts";
+import type { Files } from "./files.ts";
+import { NoteFile } from "./note-file.ts";
+import type { ReplicaStore } from "./replica-store.ts";
 
 interface WriteNoteOptions {
   readonly files: Files;

@@ -1,18 +1,18 @@
-import { withParts } from "../../api/method-row.js";
-import { hostNameOf } from "../../base/address.js";
-import type { Listener, ManagementParts } from "../../server/listener/listener.js";
-import type { Host, Protocol } from "../protocol.js";
-import { AMQP_MANAGEMENT, amqpConfig } from "./model/amqp-settings.js";
-import { amqpMethods } from "./service/amqp-methods.js";
-import { addAmqpMetrics } from "./service/amqp-metrics.js";
-import { amqpNames } from "./service/amqp-names.js";
-import { createAmqpParts } from "./service/amqp-parts.js";
-import type { AmqpRouting } from "./service/amqp-routing.js";
-import { LocalExchange } from "./service/crossing/local-exchange.js";
-import { SubscribersTarget } from "./service/crossing/subscribers-target.js";
-import { addRabbitmqGauges } from "./service/rabbitmq-gauges.js";
-import { servedQueues } from "./service/stored/served-queues.js";
-import { amqpAdmin } from "./state/amqp-admin.js";
+import { withParts } from "../../api/method-row.ts";
+import { hostNameOf } from "../../base/address.ts";
+import type { Listener, ManagementParts } from "../../server/listener/listener.ts";
+import type { Host, Protocol } from "../protocol.ts";
+import { AMQP_MANAGEMENT, amqpConfig } from "./model/amqp-settings.ts";
+import { amqpMethods } from "./service/amqp-methods.ts";
+import { addAmqpMetrics } from "./service/amqp-metrics.ts";
+import { amqpNames } from "./service/amqp-names.ts";
+import { createAmqpParts } from "./service/amqp-parts.ts";
+import type { AmqpRouting } from "./service/amqp-routing.ts";
+import { LocalExchange } from "./service/crossing/local-exchange.ts";
+import { SubscribersTarget } from "./service/crossing/subscribers-target.ts";
+import { addRabbitmqGauges } from "./service/rabbitmq-gauges.ts";
+import { servedQueues } from "./service/stored/served-queues.ts";
+import { amqpAdmin } from "./state/amqp-admin.ts";
 
 export const amqpProtocol: Protocol = {
   name: "amqp",
@@ -30,7 +30,7 @@ export const amqpProtocol: Protocol = {
       routing,
       methods: withParts(routing, amqpMethods),
       async listen(parts) {
-        const { AmqpListener } = await import("./listener/amqp-listener.js");
+        const { AmqpListener } = await import("./listener/amqp-listener.ts");
         return new AmqpListener({ ...parts, routing, settings: amqpConfig(config) });
       },
       listenForManagement: (parts) => listenForManagement(host, routing, parts),
@@ -71,7 +71,7 @@ async function listenForManagement(
   const amqp = amqpConfig(host.config);
   const listen = amqp.managementListen;
   if (listen === "off") return undefined;
-  const { createManagementListener } = await import("./listener/management/management-listener.js");
+  const { createManagementListener } = await import("./listener/management/management-listener.ts");
   return createManagementListener({
     port: { ...AMQP_MANAGEMENT, listen, advertise: listen },
     ports: [...ports.filter(({ name }) => name === "amqp"), { name: "http", listen }],

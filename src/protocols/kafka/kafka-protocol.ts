@@ -1,23 +1,23 @@
 import { resolve } from "node:path";
-import { displayName } from "../../base/topics/display-name.js";
-import type { Listener, ListenerParts } from "../../server/listener/listener.js";
-import type { Host, Protocol } from "../protocol.js";
-import type { KafkaListener } from "./listener/server/listener.js";
-import { kafkaConfig } from "./model/kafka-settings.js";
-import { askLags } from "./service/ask-lags.js";
-import { defineFetchCalls } from "./service/fetch-calls.js";
-import { defineKafkaCalls } from "./service/group-requests.js";
-import { growthRequests } from "./service/growth-requests.js";
+import { displayName } from "../../base/topics/display-name.ts";
+import type { Listener, ListenerParts } from "../../server/listener/listener.ts";
+import type { Host, Protocol } from "../protocol.ts";
+import type { KafkaListener } from "./listener/server/listener.ts";
+import { kafkaConfig } from "./model/kafka-settings.ts";
+import { askLags } from "./service/ask-lags.ts";
+import { defineFetchCalls } from "./service/fetch-calls.ts";
+import { defineKafkaCalls } from "./service/group-requests.ts";
+import { growthRequests } from "./service/growth-requests.ts";
 import {
   deleteKafkaGroup,
   describeKafkaGroup,
   listKafkaGroups,
   resetKafkaOffsets,
-} from "./service/kafka-group-admin.js";
-import { KafkaGroupLags } from "./service/kafka-group-lags.js";
-import { addKafkaLagGauges } from "./service/kafka-lag-gauges.js";
-import type { KafkaRouting } from "./service/kafka-routing.js";
-import { LocalKafkaGroups } from "./state/groups/local-kafka-groups.js";
+} from "./service/kafka-group-admin.ts";
+import { KafkaGroupLags } from "./service/kafka-group-lags.ts";
+import { addKafkaLagGauges } from "./service/kafka-lag-gauges.ts";
+import type { KafkaRouting } from "./service/kafka-routing.ts";
+import { LocalKafkaGroups } from "./state/groups/local-kafka-groups.ts";
 
 export const kafkaProtocol: Protocol = {
   name: "kafka",
@@ -60,7 +60,7 @@ async function listen(
   routing: KafkaRouting,
   parts: ListenerParts & { readonly siblings: KafkaListener[] },
 ): Promise<Listener> {
-  const server = await import("./listener/server/listener.js");
+  const server = await import("./listener/server/listener.ts");
   const kafka = kafkaConfig(config);
   const own = parts.port.security;
   return new server.KafkaListener({

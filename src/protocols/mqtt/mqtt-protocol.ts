@@ -1,20 +1,20 @@
-import { withParts } from "../../api/method-row.js";
-import { hostNameOf } from "../../base/address.js";
-import { QuireError } from "../../base/errors.js";
-import type { Listener, ListenerParts } from "../../server/listener/listener.js";
-import type { JoinExchange } from "../../server/routing/crossing.js";
-import type { Host, Protocol } from "../protocol.js";
-import { mqttConfig } from "./model/mqtt-settings.js";
-import { ExchangeLink } from "./service/crossing/exchange-link.js";
-import { LocalSubscribers } from "./service/crossing/local-subscribers.js";
-import { FormerExpiry } from "./service/mappings/former-expiry.js";
-import { mqttMethods } from "./service/mqtt-methods.js";
-import { addMqttMetrics } from "./service/mqtt-metrics.js";
-import { MqttParts } from "./service/mqtt-parts.js";
-import { mqttProblems } from "./service/mqtt-problems.js";
-import type { MqttRouting } from "./service/mqtt-routing.js";
-import { toDeleteTopic } from "./service/to-delete-topic.js";
-import { MqttSubscribers } from "./state/mappings/mqtt-subscribers.js";
+import { withParts } from "../../api/method-row.ts";
+import { hostNameOf } from "../../base/address.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { Listener, ListenerParts } from "../../server/listener/listener.ts";
+import type { JoinExchange } from "../../server/routing/crossing.ts";
+import type { Host, Protocol } from "../protocol.ts";
+import { mqttConfig } from "./model/mqtt-settings.ts";
+import { ExchangeLink } from "./service/crossing/exchange-link.ts";
+import { LocalSubscribers } from "./service/crossing/local-subscribers.ts";
+import { FormerExpiry } from "./service/mappings/former-expiry.ts";
+import { mqttMethods } from "./service/mqtt-methods.ts";
+import { addMqttMetrics } from "./service/mqtt-metrics.ts";
+import { MqttParts } from "./service/mqtt-parts.ts";
+import { mqttProblems } from "./service/mqtt-problems.ts";
+import type { MqttRouting } from "./service/mqtt-routing.ts";
+import { toDeleteTopic } from "./service/to-delete-topic.ts";
+import { MqttSubscribers } from "./state/mappings/mqtt-subscribers.ts";
 
 export const mqttProtocol: Protocol = {
   name: "mqtt",
@@ -78,7 +78,7 @@ async function listen(
   routing: MqttRouting<MqttParts>,
   { port, sockets }: ListenerParts,
 ): Promise<Listener> {
-  const { hostSessions, mqttListener } = await import("./listener/mqtt-listener.js");
+  const { hostSessions, mqttListener } = await import("./listener/mqtt-listener.ts");
   const { clock, random } = routing;
   const settings = mqttConfig(config);
   const hosts = [port.advertise, config.advertise, ...config.http.hosts].map(hostNameOf);

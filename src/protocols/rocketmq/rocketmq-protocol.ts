@@ -1,26 +1,26 @@
-import { withParts } from "../../api/method-row.js";
-import type { GrpcPortParts, Listener, ListenerParts } from "../../server/listener/listener.js";
-import type { Host, Protocol } from "../protocol.js";
-import { ROCKETMQ_REMOTING, rocketmqConfig } from "./model/rocketmq-settings.js";
-import { askProducers } from "./service/ask-producers.js";
-import { Companions } from "./service/delays/companions.js";
-import { delayProblems } from "./service/delays/delay-problems.js";
-import { followTargets } from "./service/delays/follow-targets.js";
-import { Mover } from "./service/delays/mover.js";
-import { definePromotion } from "./service/delays/promotion.js";
-import { defineGroupCalls } from "./service/groups/group-calls.js";
-import { RemotingCoordinator } from "./service/groups/remoting-coordinator.js";
-import { RemotingTopics } from "./service/groups/remoting-topics.js";
-import { countsByTopic } from "./service/half-message-counts.js";
-import { halfMessageMethods } from "./service/half-message-methods.js";
-import { addHalfMessageMetrics } from "./service/half-message-metrics.js";
-import { halfMessageProblems } from "./service/half-message-problems.js";
-import { defineHalfCalls } from "./service/half-requests.js";
-import { LiveProducers } from "./service/live-producers.js";
-import { Replies } from "./service/replies.js";
-import { rocketmqNames } from "./service/rocketmq-names.js";
-import type { RocketmqRouting } from "./service/rocketmq-routing.js";
-import { LocalHalfMessages } from "./state/local-half-messages.js";
+import { withParts } from "../../api/method-row.ts";
+import type { GrpcPortParts, Listener, ListenerParts } from "../../server/listener/listener.ts";
+import type { Host, Protocol } from "../protocol.ts";
+import { ROCKETMQ_REMOTING, rocketmqConfig } from "./model/rocketmq-settings.ts";
+import { askProducers } from "./service/ask-producers.ts";
+import { Companions } from "./service/delays/companions.ts";
+import { delayProblems } from "./service/delays/delay-problems.ts";
+import { followTargets } from "./service/delays/follow-targets.ts";
+import { Mover } from "./service/delays/mover.ts";
+import { definePromotion } from "./service/delays/promotion.ts";
+import { defineGroupCalls } from "./service/groups/group-calls.ts";
+import { RemotingCoordinator } from "./service/groups/remoting-coordinator.ts";
+import { RemotingTopics } from "./service/groups/remoting-topics.ts";
+import { countsByTopic } from "./service/half-message-counts.ts";
+import { halfMessageMethods } from "./service/half-message-methods.ts";
+import { addHalfMessageMetrics } from "./service/half-message-metrics.ts";
+import { halfMessageProblems } from "./service/half-message-problems.ts";
+import { defineHalfCalls } from "./service/half-requests.ts";
+import { LiveProducers } from "./service/live-producers.ts";
+import { Replies } from "./service/replies.ts";
+import { rocketmqNames } from "./service/rocketmq-names.ts";
+import type { RocketmqRouting } from "./service/rocketmq-routing.ts";
+import { LocalHalfMessages } from "./state/local-half-messages.ts";
 
 export const rocketmqProtocol: Protocol = {
   name: "rocketmq",
@@ -71,10 +71,10 @@ async function listen(
     recordBytesMax: config.produce.recordBytesMax,
   };
   if (parts.port.name === ROCKETMQ_REMOTING.name) {
-    const { remotingListener } = await import("./listener/remoting/remoting-listener.js");
+    const { remotingListener } = await import("./listener/remoting/remoting-listener.ts");
     return remotingListener({ ...parts, routing }, settings);
   }
-  const { rocketmqListener } = await import("./listener/rocketmq-listener.js");
+  const { rocketmqListener } = await import("./listener/rocketmq-listener.ts");
   const limits = { streamsMax: config.streams.perBrokerMax, unaryCallsMax: config.streams.perBrokerMax };
   return rocketmqListener({ ...parts, routing, limits, createServer: parts.grpcServerOf(parts.port.name) }, settings);
 }

@@ -1,13 +1,13 @@
 /** Finds problems that the parser of each setting does not find, such as settings that contradict each other. */
 
-import { hostOf, isWildcard, portOf } from "../../base/address.js";
-import { timing } from "../../base/limits.js";
-import { formatBytes, formatDuration } from "../../base/text/exact-units.js";
-import { isListenerAddress, listenersOn } from "./listeners.js";
-import { listeningAddresses } from "./listening-addresses.js";
-import { machineContradictions } from "./machine-contradictions.js";
-import { securityContradictions } from "./security-contradictions.js";
-import type { Config, Resolved } from "./settings.js";
+import { hostOf, isWildcard, portOf } from "../../base/address.ts";
+import { timing } from "../../base/limits.ts";
+import { formatBytes, formatDuration } from "../../base/text/exact-units.ts";
+import { isListenerAddress, listenersOn } from "./listeners.ts";
+import { listeningAddresses } from "./listening-addresses.ts";
+import { machineContradictions } from "./machine-contradictions.ts";
+import { securityContradictions } from "./security-contradictions.ts";
+import type { Config, Resolved } from "./settings.ts";
 
 /**
  * An upper bound for the difference, in bytes, between the size of a batch with one record and the size of that record.

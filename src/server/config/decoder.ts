@@ -1,5 +1,5 @@
 import iconv from "iconv-lite";
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 
 export interface Decoder {
   /** Returns the text of the next bytes. Invalid bytes become U+FFFD. A byte-order mark is removed. */

@@ -3,9 +3,9 @@ import {
   type FormerDefault,
   isBefore,
   NEWEST_RELEASE,
-} from "../../base/settings/compatibility.js";
-import type { Setting } from "../../base/settings/kinds.js";
-import { type Config, settingTable } from "./settings.js";
+} from "../../base/settings/compatibility.ts";
+import type { Setting } from "../../base/settings/kinds.ts";
+import { type Config, settingTable } from "./settings.ts";
 
 interface ChangedSetting {
   readonly name: string;

@@ -1,7 +1,7 @@
 /** Finds out whether the settings leave a broker open to its network. */
-import { hostOf, isLoopbackHost } from "../../base/address.js";
-import { listeningAddresses } from "./listening-addresses.js";
-import type { Config } from "./settings.js";
+import { hostOf, isLoopbackHost } from "../../base/address.ts";
+import { listeningAddresses } from "./listening-addresses.ts";
+import type { Config } from "./settings.ts";
 
 export interface Exposure {
   /** The addresses beyond loopback on which the broker listens. */

@@ -1,11 +1,11 @@
-import { address, type Setting } from "../../base/settings/kinds.js";
-import { securitySettingsOf } from "../../base/settings/listener-security.js";
+import { address, type Setting } from "../../base/settings/kinds.ts";
+import { securitySettingsOf } from "../../base/settings/listener-security.ts";
 import {
   type NamedListener,
   namedListeners,
   type ProtocolSettings,
   type SettingsByName,
-} from "../../base/settings/protocol-settings.js";
+} from "../../base/settings/protocol-settings.ts";
 
 /**
  * Returns the settings of the protocols by their full names. Those of each protocol begin with the addresses of its

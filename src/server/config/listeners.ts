@@ -1,6 +1,6 @@
 /** The listeners of a configuration: the ports of protocols beside gRPC. */
-import { portOf } from "../../base/address.js";
-import { type ListenerSecurity, securityNames } from "../../base/settings/listener-security.js";
+import { portOf } from "../../base/address.ts";
+import { type ListenerSecurity, securityNames } from "../../base/settings/listener-security.ts";
 import {
   type HasProtocols,
   type ListenerRow,
@@ -9,7 +9,7 @@ import {
   namedListeners,
   type ProtocolSettings,
   sectionOf,
-} from "../../base/settings/protocol-settings.js";
+} from "../../base/settings/protocol-settings.ts";
 
 export const clientsOf = ({ title, repeats }: ListenerRow): string =>
   repeats ? `${title} clients` : `${title}'s clients`;

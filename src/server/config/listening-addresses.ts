@@ -1,5 +1,5 @@
-import { listenersOn, managementPortsOn } from "./listeners.js";
-import type { Config } from "./settings.js";
+import { listenersOn, managementPortsOn } from "./listeners.ts";
+import type { Config } from "./settings.ts";
 
 export type NamedAddress = readonly [setting: string, address: string];
 

@@ -5,11 +5,11 @@
 
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { hostOf, portOf } from "../../base/address.js";
-import { limits } from "../../base/limits.js";
-import { type ProtocolSettings, sectionOf } from "../../base/settings/protocol-settings.js";
-import { addressKeysOf, addressOf, sharedSettingsOf } from "./listeners.js";
-import type { Config } from "./settings.js";
+import { hostOf, portOf } from "../../base/address.ts";
+import { limits } from "../../base/limits.ts";
+import { type ProtocolSettings, sectionOf } from "../../base/settings/protocol-settings.ts";
+import { addressKeysOf, addressOf, sharedSettingsOf } from "./listeners.ts";
+import type { Config } from "./settings.ts";
 
 /** Returns the node id of the broker at a place of the machine. The first broker has the place 0. */
 export const nodeIdAt = ({ nodeId }: Config, place: number): number => nodeId + place * limits.nodeIdStep;

@@ -1,9 +1,9 @@
 /** Finds settings from which the further brokers of a machine cannot be derived. */
-import { hostOf, isWildcard, portOf } from "../../base/address.js";
-import { limits } from "../../base/limits.js";
-import { listenersOf, sharedSettingsOf } from "./listeners.js";
-import { listeningAddresses, type NamedAddress } from "./listening-addresses.js";
-import type { Config, Resolved } from "./settings.js";
+import { hostOf, isWildcard, portOf } from "../../base/address.ts";
+import { limits } from "../../base/limits.ts";
+import { listenersOf, sharedSettingsOf } from "./listeners.ts";
+import { listeningAddresses, type NamedAddress } from "./listening-addresses.ts";
+import type { Config, Resolved } from "./settings.ts";
 
 const PORT_MAX = 65_535;
 

@@ -1,6 +1,6 @@
 /** The settings of a machine and its processes. */
-import { limits, MIB } from "../../base/limits.js";
-import { bytes, integer, type Setting, text, yesOrNo } from "../../base/settings/kinds.js";
+import { limits, MIB } from "../../base/limits.ts";
+import { bytes, integer, type Setting, text, yesOrNo } from "../../base/settings/kinds.ts";
 
 const GIB = 1024 * MIB;
 

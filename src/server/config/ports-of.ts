@@ -1,7 +1,7 @@
-import { portOf } from "../../base/address.js";
-import type { PortDirectory, PortEntry } from "../../base/port-directory.js";
-import { listenersOf, managementPortsOf } from "./listeners.js";
-import type { Config } from "./settings.js";
+import { portOf } from "../../base/address.ts";
+import type { PortDirectory, PortEntry } from "../../base/port-directory.ts";
+import { listenersOf, managementPortsOf } from "./listeners.ts";
+import type { Config } from "./settings.ts";
 
 /** An advertised port takes precedence, because clients outside a container reach only that one. */
 const entry = (users: string, setting: string, listen: string, advertise = ""): PortEntry => ({

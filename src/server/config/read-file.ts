@@ -1,10 +1,10 @@
 import { type Document, isPair, visit } from "yaml";
-import { QuireError } from "../../base/errors.js";
-import { abridged } from "../../base/shown.js";
-import { numberAmbiguity } from "../../base/text/parse-units.js";
-import { decoderOf } from "./decoder.js";
-import { markedUnicode, unmarkedUnicode } from "./unicode.js";
-import { parseYaml, readSmallFile, YamlLimitError } from "./yaml-file.js";
+import { QuireError } from "../../base/errors.ts";
+import { abridged } from "../../base/shown.ts";
+import { numberAmbiguity } from "../../base/text/parse-units.ts";
+import { decoderOf } from "./decoder.ts";
+import { markedUnicode, unmarkedUnicode } from "./unicode.ts";
+import { parseYaml, readSmallFile, YamlLimitError } from "./yaml-file.ts";
 
 /**
  * Reads a settings file in YAML or JSON. The text can have any Unicode encoding, but UTF-32 needs a byte-order mark.

@@ -3,15 +3,15 @@
  * each value.
  */
 
-import { QuireError } from "../../base/errors.js";
-import { isBefore } from "../../base/settings/compatibility.js";
-import type { Setting } from "../../base/settings/kinds.js";
-import type { SettingsByName } from "../../base/settings/protocol-settings.js";
-import { shortened, shown } from "../../base/shown.js";
-import { suggest } from "../../base/text/suggest.js";
-import { contradictions } from "./contradictions.js";
-import { AUTO } from "./machine-settings.js";
-import { type Config, flagOf, type Resolved, type SettingTable, variableOf } from "./settings.js";
+import { QuireError } from "../../base/errors.ts";
+import { isBefore } from "../../base/settings/compatibility.ts";
+import type { Setting } from "../../base/settings/kinds.ts";
+import type { SettingsByName } from "../../base/settings/protocol-settings.ts";
+import { shortened, shown } from "../../base/shown.ts";
+import { suggest } from "../../base/text/suggest.ts";
+import { contradictions } from "./contradictions.ts";
+import { AUTO } from "./machine-settings.ts";
+import { type Config, flagOf, type Resolved, type SettingTable, variableOf } from "./settings.ts";
 
 /** The variables that tell a command its cluster. `quire mirror` has them once for each of its two clusters. */
 const CONNECTION_VARIABLES = [

@@ -2,12 +2,12 @@
  * Finds settings of security that cannot work together, or that promise a protection which the broker would not have.
  */
 
-import { DEVICE_PREFIX } from "../../base/access/access-names.js";
-import { isLoopbackHost } from "../../base/address.js";
-import { ANONYMOUS_USER, securityNames } from "../../base/settings/listener-security.js";
-import { type ConfiguredListener, listenersOn } from "./listeners.js";
-import { portsOf } from "./ports-of.js";
-import type { Resolved } from "./settings.js";
+import { DEVICE_PREFIX } from "../../base/access/access-names.ts";
+import { isLoopbackHost } from "../../base/address.ts";
+import { ANONYMOUS_USER, securityNames } from "../../base/settings/listener-security.ts";
+import { type ConfiguredListener, listenersOn } from "./listeners.ts";
+import { portsOf } from "./ports-of.ts";
+import type { Resolved } from "./settings.ts";
 
 const SET_TLS = "set tls.certFile, tls.keyFile and tls.caFile (`quire certs --help` says how to make them)";
 

@@ -1,8 +1,8 @@
 /** The part of the table in settings.ts for TLS, logins, load balancers and the audit log. */
 
-import { parseRange } from "../../base/address-ranges.js";
-import { formerly } from "../../base/settings/compatibility.js";
-import { choice, fleetFiles, type Setting, text, textList, userNames, yesOrNo } from "../../base/settings/kinds.js";
+import { parseRange } from "../../base/address-ranges.ts";
+import { formerly } from "../../base/settings/compatibility.ts";
+import { choice, fleetFiles, type Setting, text, textList, userNames, yesOrNo } from "../../base/settings/kinds.ts";
 
 const file = (doc: string): Setting<string> => text({ default: "", lengthMax: 4_096, doc });
 

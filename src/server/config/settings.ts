@@ -4,8 +4,8 @@
  * is `--produce-batch-bytes-max`.
  */
 
-import { KIB, limits, MIB, REBUILD_AFTER_MS, timing } from "../../base/limits.js";
-import { formerly, release } from "../../base/settings/compatibility.js";
+import { KIB, limits, MIB, REBUILD_AFTER_MS, timing } from "../../base/limits.ts";
+import { formerly, release } from "../../base/settings/compatibility.ts";
 import {
   address,
   addresses,
@@ -19,13 +19,13 @@ import {
   retention,
   text,
   yesOrNo,
-} from "../../base/settings/kinds.js";
-import type { HasProtocols, ProtocolSettings, SettingsByName, ValueOf } from "../../base/settings/protocol-settings.js";
-import { topicBounds } from "../../base/topics/topic-settings.js";
-import { listenerSettings } from "./listener-settings.js";
-import { machineSettings } from "./machine-settings.js";
-import { securitySettings } from "./security-settings.js";
-import { tieringSettings } from "./tiering-settings.js";
+} from "../../base/settings/kinds.ts";
+import type { HasProtocols, ProtocolSettings, SettingsByName, ValueOf } from "../../base/settings/protocol-settings.ts";
+import { topicBounds } from "../../base/topics/topic-settings.ts";
+import { listenerSettings } from "./listener-settings.ts";
+import { machineSettings } from "./machine-settings.ts";
+import { securitySettings } from "./security-settings.ts";
+import { tieringSettings } from "./tiering-settings.ts";
 
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;

@@ -1,7 +1,7 @@
 /** The part of the table in settings.ts for tiered storage. */
-import { MIB } from "../../base/limits.js";
-import { formerly } from "../../base/settings/compatibility.js";
-import { bytes, choice, duration, text, yesOrNo } from "../../base/settings/kinds.js";
+import { MIB } from "../../base/limits.ts";
+import { formerly } from "../../base/settings/compatibility.ts";
+import { bytes, choice, duration, text, yesOrNo } from "../../base/settings/kinds.ts";
 
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;

@@ -5,9 +5,9 @@
 
 import { closeSync, openSync, readSync } from "node:fs";
 import { type Document, type DocumentOptions, Lexer, type ParseOptions, Parser, parseDocument, visit } from "yaml";
-import { KIB } from "../../base/limits.js";
-import { zeroedBuffer } from "../../base/own-buffer.js";
-import { formatBytes } from "../../base/text/exact-units.js";
+import { KIB } from "../../base/limits.ts";
+import { zeroedBuffer } from "../../base/own-buffer.ts";
+import { formatBytes } from "../../base/text/exact-units.ts";
 
 const FILE_BYTES_MAX = 256 * KIB;
 const DEPTH_MAX = 20;

@@ -1,21 +1,21 @@
-import { type Caller, countdown } from "../../base/call-context.js";
-import type { QuireError } from "../../base/errors.js";
-import { onAbort } from "../../base/on-abort.js";
-import type { Clock } from "../../base/ports.js";
-import type { ClientLane } from "../../base/scheduler/scheduler.js";
-import type { ListenerSecurity } from "../../base/settings/listener-security.js";
-import type { ConnectionSecurity } from "../../wire/tls/connection-security.js";
-import { changeEvent } from "../security/audit.js";
-import { callerOf, type Login } from "../security/logins/login.js";
-import { boundedClientId, type LoginMessages } from "../security/logins/login-policy.js";
-import type { SessionCall } from "../security/session-call.js";
-import type { ClientGuards } from "./client-guards.js";
-import type { AcceptedConnection, ClientConnection } from "./connections/client-connection.js";
-import { LazyAbort } from "./lazy-abort.js";
-import type { FleetSettings } from "./listener-limits.js";
-import { LongLivedCall } from "./long-lived-call.js";
-import { SessionLogin } from "./session-login.js";
-import { SessionQuota } from "./session-quota.js";
+import { type Caller, countdown } from "../../base/call-context.ts";
+import type { QuireError } from "../../base/errors.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { ClientLane } from "../../base/scheduler/scheduler.ts";
+import type { ListenerSecurity } from "../../base/settings/listener-security.ts";
+import type { ConnectionSecurity } from "../../wire/tls/connection-security.ts";
+import { changeEvent } from "../security/audit.ts";
+import { callerOf, type Login } from "../security/logins/login.ts";
+import { boundedClientId, type LoginMessages } from "../security/logins/login-policy.ts";
+import type { SessionCall } from "../security/session-call.ts";
+import type { ClientGuards } from "./client-guards.ts";
+import type { AcceptedConnection, ClientConnection } from "./connections/client-connection.ts";
+import { LazyAbort } from "./lazy-abort.ts";
+import type { FleetSettings } from "./listener-limits.ts";
+import { LongLivedCall } from "./long-lived-call.ts";
+import { SessionLogin } from "./session-login.ts";
+import { SessionQuota } from "./session-quota.ts";
 
 export interface ClientSessionOptions {
   /** The name of the protocol, which begins the names of its methods in the audit log. */

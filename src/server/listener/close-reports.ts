@@ -1,10 +1,10 @@
-import { InvariantError } from "../../base/assert.js";
-import { QuireError } from "../../base/errors.js";
-import { shown } from "../../base/shown.js";
-import { limitFailureLog } from "../../wire/tls/failure-log.js";
-import { type CloseReason, ConnectionRefusal } from "./connection-refusal.js";
-import type { ListenerPort, SocketProtocol } from "./listener.js";
-import type { SocketServerOptions } from "./socket-server.js";
+import { InvariantError } from "../../base/assert.ts";
+import { QuireError } from "../../base/errors.ts";
+import { shown } from "../../base/shown.ts";
+import { limitFailureLog } from "../../wire/tls/failure-log.ts";
+import { type CloseReason, ConnectionRefusal } from "./connection-refusal.ts";
+import type { ListenerPort, SocketProtocol } from "./listener.ts";
+import type { SocketServerOptions } from "./socket-server.ts";
 
 export type ReportClose = (host: string, error: unknown, clientId?: string) => void;
 

@@ -1,6 +1,6 @@
-import type { ClusterView } from "../../core/cluster/view.js";
-import { ConnectionRefusal } from "./connection-refusal.js";
-import type { ListenerPort } from "./listener.js";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import { ConnectionRefusal } from "./connection-refusal.ts";
+import type { ListenerPort } from "./listener.ts";
 
 /** Returns why the broker cannot serve the clients of a port at present. */
 export function clusterRefusal(

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import type { QuireError } from "../../base/errors.js";
+import type { QuireError } from "../../base/errors.ts";
 
 /**
  * An `AbortController` that creates its signal on first use. A signal takes about 700 bytes, and an idle device needs

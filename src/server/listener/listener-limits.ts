@@ -1,5 +1,5 @@
-import { KIB, limits, MIB } from "../../base/limits.js";
-import { STRANGER_CONNECTIONS_MAX } from "../../wire/server/stranger-limits.js";
+import { KIB, limits, MIB } from "../../base/limits.ts";
+import { STRANGER_CONNECTIONS_MAX } from "../../wire/server/stranger-limits.ts";
 
 /**
  * The limits of all protocols on sockets together. The ports for fleets count their connections and unsent bytes

@@ -1,16 +1,16 @@
 /** What a protocol gets from the broker, and what it gives to it. */
-import type { QuireError } from "../../base/errors.js";
-import type { Logger, Metrics } from "../../base/ports.js";
-import type { ListenerSecurity } from "../../base/settings/listener-security.js";
-import type { CreateServer } from "../../wire/transport.js";
-import type { Routing } from "../routing/routing.js";
-import type { LoginMessages } from "../security/logins/login-policy.js";
-import type { ClientGuards } from "./client-guards.js";
-import type { ClientSession, ClientSessionOptions } from "./client-session.js";
-import type { CloseReason } from "./connection-refusal.js";
-import type { FleetSettings, ListenerLimits } from "./listener-limits.js";
-import type { RequestBudget } from "./request-budget.js";
-import type { ByteSocket, ReceiveSockets } from "./socket-port.js";
+import type { QuireError } from "../../base/errors.ts";
+import type { Logger, Metrics } from "../../base/ports.ts";
+import type { ListenerSecurity } from "../../base/settings/listener-security.ts";
+import type { CreateServer } from "../../wire/transport.ts";
+import type { Routing } from "../routing/routing.ts";
+import type { LoginMessages } from "../security/logins/login-policy.ts";
+import type { ClientGuards } from "./client-guards.ts";
+import type { ClientSession, ClientSessionOptions } from "./client-session.ts";
+import type { CloseReason } from "./connection-refusal.ts";
+import type { FleetSettings, ListenerLimits } from "./listener-limits.ts";
+import type { RequestBudget } from "./request-budget.ts";
+import type { ByteSocket, ReceiveSockets } from "./socket-port.ts";
 
 /** Call `start` and `stop` once each. */
 export interface Listener {

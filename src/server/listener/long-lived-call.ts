@@ -1,9 +1,9 @@
-import type { Caller } from "../../base/call-context.js";
-import { changeEvent } from "../security/audit.js";
-import { FULL_ACCESS, type GrantedAccess, type Restriction } from "../security/authorizer.js";
-import type { CallQuota, SessionCall } from "../security/session-call.js";
-import type { ClientGuards } from "./client-guards.js";
-import type { SessionQuota } from "./session-quota.js";
+import type { Caller } from "../../base/call-context.ts";
+import { changeEvent } from "../security/audit.ts";
+import { FULL_ACCESS, type GrantedAccess, type Restriction } from "../security/authorizer.ts";
+import type { CallQuota, SessionCall } from "../security/session-call.ts";
+import type { ClientGuards } from "./client-guards.ts";
+import type { SessionQuota } from "./session-quota.ts";
 
 interface LongLivedCallParts extends Pick<SessionCall, "caller" | "subscriptions"> {
   readonly guards: ClientGuards;

@@ -2,11 +2,11 @@ import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { createServer, isIPv6, type Server, type Socket } from "node:net";
-import { splitAddress } from "../../base/address.js";
-import { securityOf } from "../../wire/tls/connection-security.js";
-import { TlsGate } from "../../wire/tls/tls-gate.js";
-import { fleetLimits } from "./listener-limits.js";
-import type { ListenSockets, Peer } from "./socket-port.js";
+import { splitAddress } from "../../base/address.ts";
+import { securityOf } from "../../wire/tls/connection-security.ts";
+import { TlsGate } from "../../wire/tls/tls-gate.ts";
+import { fleetLimits } from "./listener-limits.ts";
+import type { ListenSockets, Peer } from "./socket-port.ts";
 
 const KEEP_ALIVE_MS = 60_000;
 

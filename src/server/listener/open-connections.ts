@@ -1,10 +1,10 @@
-import type { Clock, Timer } from "../../base/ports.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced, visitEach } from "../../base/scheduler/sliced.js";
-import type { ClientSession } from "./client-session.js";
-import { ConnectionRefusal } from "./connection-refusal.js";
-import type { ProtocolConnection } from "./listener.js";
-import type { ListenerLimits } from "./listener-limits.js";
+import type { Clock, Timer } from "../../base/ports.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
+import { runSliced, type Sliced, visitEach } from "../../base/scheduler/sliced.ts";
+import type { ClientSession } from "./client-session.ts";
+import { ConnectionRefusal } from "./connection-refusal.ts";
+import type { ProtocolConnection } from "./listener.ts";
+import type { ListenerLimits } from "./listener-limits.ts";
 
 const INSPECT_MS = 1_000;
 /**

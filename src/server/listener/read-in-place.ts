@@ -8,10 +8,10 @@
  */
 
 import { Socket } from "node:net";
-import { KIB } from "../../base/limits.js";
-import { ownBuffer } from "../../base/own-buffer.js";
-import type { RequestReader } from "./request-reader.js";
-import type { ByteSocket } from "./socket-port.js";
+import { KIB } from "../../base/limits.ts";
+import { ownBuffer } from "../../base/own-buffer.ts";
+import type { RequestReader } from "./request-reader.ts";
+import type { ByteSocket } from "./socket-port.ts";
 
 /** A connection changes to this path when a request lacks this many bytes. There is no way back. */
 const MISSING_BYTES_MIN = 64 * KIB;

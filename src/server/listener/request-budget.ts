@@ -1,4 +1,4 @@
-import { SMALL_REQUEST_BYTES } from "./listener-limits.js";
+import { SMALL_REQUEST_BYTES } from "./listener-limits.ts";
 
 /**
  * Bounds the memory for the requests of all connections. Large requests get their memory in the order of their arrival.

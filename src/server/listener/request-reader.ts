@@ -1,6 +1,6 @@
-import { Fifo } from "../../base/algorithms/fifo.js";
-import { SMALL_REQUEST_BYTES } from "./listener-limits.js";
-import type { RequestBudget } from "./request-budget.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import { SMALL_REQUEST_BYTES } from "./listener-limits.ts";
+import type { RequestBudget } from "./request-budget.ts";
 
 const LENGTH_BYTES = 4;
 const HEAD_BYTES = 2;

@@ -1,6 +1,6 @@
-import { Fifo } from "../../base/algorithms/fifo.js";
-import { KIB } from "../../base/limits.js";
-import type { ByteSocket } from "./socket-port.js";
+import { Fifo } from "../../base/algorithms/fifo.ts";
+import { KIB } from "../../base/limits.ts";
+import type { ByteSocket } from "./socket-port.ts";
 
 /** Larger than the high-water mark of a socket, so `drain` follows each full step. */
 const STEP_BYTES = 256 * KIB;

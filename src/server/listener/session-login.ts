@@ -1,7 +1,7 @@
-import { QuireError } from "../../base/errors.js";
-import { ANONYMOUS_USER, type ListenerSecurity } from "../../base/settings/listener-security.js";
-import type { ConnectionSecurity } from "../../wire/tls/connection-security.js";
-import { type Credentials, credentialsRefused, type Login, type LoginConnection } from "../security/logins/login.js";
+import { QuireError } from "../../base/errors.ts";
+import { ANONYMOUS_USER, type ListenerSecurity } from "../../base/settings/listener-security.ts";
+import type { ConnectionSecurity } from "../../wire/tls/connection-security.ts";
+import { type Credentials, credentialsRefused, type Login, type LoginConnection } from "../security/logins/login.ts";
 import {
   acceptsSecrets,
   boundedClientId,
@@ -9,11 +9,11 @@ import {
   credentialsToCheck,
   type LoginMessages,
   type LoginPolicy,
-} from "../security/logins/login-policy.js";
-import type { Logins } from "../security/logins/logins.js";
-import { LazyAbort } from "./lazy-abort.js";
-import type { FleetSettings } from "./listener-limits.js";
-import { MECHANISMS } from "./sasl/mechanisms.js";
+} from "../security/logins/login-policy.ts";
+import type { Logins } from "../security/logins/logins.ts";
+import { LazyAbort } from "./lazy-abort.ts";
+import type { FleetSettings } from "./listener-limits.ts";
+import { MECHANISMS } from "./sasl/mechanisms.ts";
 
 export interface SessionLoginOptions {
   readonly address: string;

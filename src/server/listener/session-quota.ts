@@ -1,10 +1,10 @@
-import type { Throttle } from "../../base/access/access.js";
-import { awaitTurn, callQuota, type TurnOptions } from "../security/quotas/call-quota.js";
-import type { CountedConnection } from "../security/quotas/connection-counts.js";
-import type { Meter, Usage } from "../security/quotas/meter.js";
-import type { Client } from "../security/quotas/precedence.js";
-import type { Quotas } from "../security/quotas/quotas.js";
-import type { CallQuota } from "../security/session-call.js";
+import type { Throttle } from "../../base/access/access.ts";
+import { awaitTurn, callQuota, type TurnOptions } from "../security/quotas/call-quota.ts";
+import type { CountedConnection } from "../security/quotas/connection-counts.ts";
+import type { Meter, Usage } from "../security/quotas/meter.ts";
+import type { Client } from "../security/quotas/precedence.ts";
+import type { Quotas } from "../security/quotas/quotas.ts";
+import type { CallQuota } from "../security/session-call.ts";
 
 const ignore = (): void => {};
 

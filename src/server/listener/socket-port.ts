@@ -5,10 +5,10 @@
 
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import type { ProxyGate } from "../../wire/proxy/proxy-gate.js";
-import type { ConnectionSecurity } from "../../wire/tls/connection-security.js";
-import type { PortTls } from "../../wire/tls/tls-gate.js";
-import type { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
+import type { ProxyGate } from "../../wire/proxy/proxy-gate.ts";
+import type { ConnectionSecurity } from "../../wire/tls/connection-security.ts";
+import type { PortTls } from "../../wire/tls/tls-gate.ts";
+import type { ProtocolGate } from "../../wire/wrong-port/protocol-gate.ts";
 
 /**
  * A stream of bytes in both directions. It stays writable after the other side has ended its direction. A reset is an

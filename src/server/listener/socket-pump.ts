@@ -1,9 +1,9 @@
-import { KIB } from "../../base/limits.js";
-import { ConnectionRefusal } from "./connection-refusal.js";
-import type { AcceptedSocket } from "./listener.js";
-import type { ListenerLimits } from "./listener-limits.js";
-import { RequestReader, type RequestReaderOptions } from "./request-reader.js";
-import { ResponseWriter } from "./response-writer.js";
+import { KIB } from "../../base/limits.ts";
+import { ConnectionRefusal } from "./connection-refusal.ts";
+import type { AcceptedSocket } from "./listener.ts";
+import type { ListenerLimits } from "./listener-limits.ts";
+import { RequestReader, type RequestReaderOptions } from "./request-reader.ts";
+import { ResponseWriter } from "./response-writer.ts";
 
 /** The socket is read this far ahead, so that its end is noticed while requests wait. */
 const UNREAD_BYTES_MAX = 64 * KIB;

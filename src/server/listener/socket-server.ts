@@ -1,17 +1,17 @@
-import { QuireError } from "../../base/errors.js";
-import { connectionLimits } from "../../base/limits.js";
-import { onAbort } from "../../base/on-abort.js";
-import type { Clock, Logger, Metrics } from "../../base/ports.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import type { ProxyGate } from "../../wire/proxy/proxy-gate.js";
-import type { PortTls } from "../../wire/tls/tls-gate.js";
-import type { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
-import type { StuckClients } from "../observe/stuck-clients.js";
-import type { ClientSession } from "./client-session.js";
-import { closeReports, type ReportClose, withArticle } from "./close-reports.js";
-import { clusterRefusal } from "./cluster-refusal.js";
-import { ConnectionRefusal } from "./connection-refusal.js";
+import { QuireError } from "../../base/errors.ts";
+import { connectionLimits } from "../../base/limits.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import type { Clock, Logger, Metrics } from "../../base/ports.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import type { ProxyGate } from "../../wire/proxy/proxy-gate.ts";
+import type { PortTls } from "../../wire/tls/tls-gate.ts";
+import type { ProtocolGate } from "../../wire/wrong-port/protocol-gate.ts";
+import type { StuckClients } from "../observe/stuck-clients.ts";
+import type { ClientSession } from "./client-session.ts";
+import { closeReports, type ReportClose, withArticle } from "./close-reports.ts";
+import { clusterRefusal } from "./cluster-refusal.ts";
+import { ConnectionRefusal } from "./connection-refusal.ts";
 import type {
   ListenerPort,
   OpenSession,
@@ -19,11 +19,11 @@ import type {
   SocketListener,
   SocketProtocol,
   Sockets,
-} from "./listener.js";
-import { fleetLimits, type ListenerLimits, listenerLimits } from "./listener-limits.js";
-import { OpenConnections } from "./open-connections.js";
-import { RequestBudget } from "./request-budget.js";
-import type { ByteSocket, ListeningPort, ListenSockets, Peer } from "./socket-port.js";
+} from "./listener.ts";
+import { fleetLimits, type ListenerLimits, listenerLimits } from "./listener-limits.ts";
+import { OpenConnections } from "./open-connections.ts";
+import { RequestBudget } from "./request-budget.ts";
+import type { ByteSocket, ListeningPort, ListenSockets, Peer } from "./socket-port.ts";
 
 export interface SocketServerOptions {
   readonly listenSockets: ListenSockets;

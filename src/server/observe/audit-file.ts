@@ -1,7 +1,7 @@
 import { appendFile } from "node:fs/promises";
-import { QuireError } from "../../base/errors.js";
-import { MIB } from "../../base/limits.js";
-import type { Logger } from "../../base/ports.js";
+import { QuireError } from "../../base/errors.ts";
+import { MIB } from "../../base/limits.ts";
+import type { Logger } from "../../base/ports.ts";
 
 const WAITING_LENGTH_MAX = 8 * MIB;
 

@@ -1,9 +1,9 @@
-import { assert } from "../../base/assert.js";
-import { coreMetrics, type LabelValues, type MetricName, type MetricTable } from "../../base/metrics/metrics.js";
-import type { Clock, CollectingLane, Counter, Histogram, Metrics, ReadSeries } from "../../base/ports.js";
-import { Scheduler } from "../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced } from "../../base/scheduler/sliced.js";
-import type { MetricFamily } from "./metric-family.js";
+import { assert } from "../../base/assert.ts";
+import { coreMetrics, type LabelValues, type MetricName, type MetricTable } from "../../base/metrics/metrics.ts";
+import type { Clock, CollectingLane, Counter, Histogram, Metrics, ReadSeries } from "../../base/ports.ts";
+import { Scheduler } from "../../base/scheduler/scheduler.ts";
+import { runSliced, type Sliced } from "../../base/scheduler/sliced.ts";
+import type { MetricFamily } from "./metric-family.ts";
 
 /** The maximum number of time series of one metric. */
 const SERIES_MAX = 1_000;

@@ -1,4 +1,4 @@
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 
 const CAUSES_MAX = 4;
 

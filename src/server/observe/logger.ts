@@ -3,9 +3,9 @@ import { createRequire } from "node:module";
 import { Writable } from "node:stream";
 import { type DestinationStream, pino, stdTimeFunctions } from "pino";
 import type Pretty from "pino-pretty";
-import { MIB } from "../../base/limits.js";
-import type { Logger } from "../../base/ports.js";
-import { describeError } from "./describe-error.js";
+import { MIB } from "../../base/limits.ts";
+import type { Logger } from "../../base/ports.ts";
+import { describeError } from "./describe-error.ts";
 
 export interface LoggerOptions {
   readonly level: "debug" | "info" | "warn" | "error";

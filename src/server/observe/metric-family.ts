@@ -1,4 +1,4 @@
-import type { Metric } from "../../base/metrics/metrics.js";
+import type { Metric } from "../../base/metrics/metrics.ts";
 
 /**
  * All time series of one metric at one moment. Numbers and texts are in flat lists, which a broker passes to another

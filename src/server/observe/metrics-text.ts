@@ -8,7 +8,7 @@ import {
   openMetricsContentType,
   Registry,
 } from "prom-client";
-import type { MetricFamily } from "./metric-family.js";
+import type { MetricFamily } from "./metric-family.ts";
 
 export type MetricsFormat = "prometheus" | "openmetrics";
 

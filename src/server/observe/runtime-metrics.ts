@@ -2,8 +2,8 @@
  * Metrics of the thread that runs the broker, with the names that prom-client gives them: processor time, memory,
  * garbage collection and event loop delay.
  */
-import { monitorEventLoopDelay, PerformanceObserver, performanceConstants } from "../../base/system-ports.js";
-import type { MetricFamily } from "./metric-family.js";
+import { monitorEventLoopDelay, PerformanceObserver, performanceConstants } from "../../base/system-ports.ts";
+import type { MetricFamily } from "./metric-family.ts";
 
 /**
  * How often the delay of the event loop is measured. prom-client's default of 10 ms would wake an idle broker 100 times

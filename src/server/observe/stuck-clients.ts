@@ -1,4 +1,4 @@
-import type { Clock, Logger } from "../../base/ports.js";
+import type { Clock, Logger } from "../../base/ports.ts";
 
 /** A refusal that will not end by itself, and that its client may retry without telling its user. */
 export interface LastingRefusal {

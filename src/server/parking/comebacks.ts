@@ -1,4 +1,4 @@
-import type { ReplicaSetId } from "../../base/ids.js";
+import type { ReplicaSetId } from "../../base/ids.ts";
 
 interface OpenReplica {
   readonly replicaSetId: ReplicaSetId;

@@ -1,12 +1,12 @@
 /** Which partitions may be parked, as far as the cluster metadata decides that. Pure. */
 import { crc32 } from "node:zlib";
-import type { ReplicaSetId } from "../../base/ids.js";
-import { sortedJson } from "../../base/sorted-json.js";
-import { compactionOf } from "../../base/topics/cleanup.js";
-import { isCompanion } from "../../base/topics/companion-topic.js";
-import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
-import type { QueueGroupInfo, QueuesView } from "../../core/cluster/queue-info.js";
-import type { ClusterView, TopicInfo } from "../../core/cluster/view.js";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import { sortedJson } from "../../base/sorted-json.ts";
+import { compactionOf } from "../../base/topics/cleanup.ts";
+import { isCompanion } from "../../base/topics/companion-topic.ts";
+import { isInternalTopic } from "../../base/topics/coordinator-topic.ts";
+import type { QueueGroupInfo, QueuesView } from "../../core/cluster/queue-info.ts";
+import type { ClusterView, TopicInfo } from "../../core/cluster/view.ts";
 
 export interface BasisSource {
   readonly view: Pick<ClusterView, "partitionOf" | "clusterId">;

@@ -1,9 +1,9 @@
-import type { Clock, ClusterTime, Logger, Metrics } from "../../base/ports.js";
-import type { BackgroundLane } from "../../base/scheduler/scheduler.js";
-import type { LocalView } from "../../core/cluster/local-view.js";
-import type { LocalReplicaManager } from "../../core/replica/replica-manager.js";
-import type { Peers } from "../routing/peers/peers.js";
-import type { BasisSource } from "./parking-basis.js";
+import type { Clock, ClusterTime, Logger, Metrics } from "../../base/ports.ts";
+import type { BackgroundLane } from "../../base/scheduler/scheduler.ts";
+import type { LocalView } from "../../core/cluster/local-view.ts";
+import type { LocalReplicaManager } from "../../core/replica/replica-manager.ts";
+import type { Peers } from "../routing/peers/peers.ts";
+import type { BasisSource } from "./parking-basis.ts";
 
 export interface ParkingParts extends BasisSource {
   readonly view: LocalView;

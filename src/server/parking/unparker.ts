@@ -1,15 +1,15 @@
-import { countdown, ownCall } from "../../base/call-context.js";
-import { features, supports } from "../../base/feature-level.js";
-import type { NodeId, ReplicaSetId } from "../../base/ids.js";
-import type { Timer } from "../../base/ports.js";
-import type { OwnLeaderships } from "../../core/cluster/own-leaderships.js";
-import { untilUnparked } from "../../core/cluster/until-unparked.js";
-import type { ViewChange } from "../../core/cluster/view.js";
-import { WorkQueue } from "../../core/cluster/work-queue.js";
-import { brokersOnly } from "../routing/needs.js";
-import type { AskBroker } from "../routing/peers/peer-call.js";
-import { basisOf } from "./parking-basis.js";
-import { LEAD_MS, type ParkingParts } from "./parking-parts.js";
+import { countdown, ownCall } from "../../base/call-context.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import type { NodeId, ReplicaSetId } from "../../base/ids.ts";
+import type { Timer } from "../../base/ports.ts";
+import type { OwnLeaderships } from "../../core/cluster/own-leaderships.ts";
+import { untilUnparked } from "../../core/cluster/until-unparked.ts";
+import type { ViewChange } from "../../core/cluster/view.ts";
+import { WorkQueue } from "../../core/cluster/work-queue.ts";
+import { brokersOnly } from "../routing/needs.ts";
+import type { AskBroker } from "../routing/peers/peer-call.ts";
+import { basisOf } from "./parking-basis.ts";
+import { LEAD_MS, type ParkingParts } from "./parking-parts.ts";
 
 export interface UnparkerOptions extends ParkingParts {
   readonly ownLeaderships: OwnLeaderships;

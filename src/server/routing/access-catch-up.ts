@@ -1,10 +1,10 @@
-import { type CallContext, countdown } from "../../base/call-context.js";
-import { features, supports } from "../../base/feature-level.js";
-import type { Clock } from "../../base/ports.js";
-import type { AccessAdmin } from "../../core/cluster/access-info.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import { awaitView } from "./await-view.js";
-import type { Forwarder } from "./forwarder.js";
+import { type CallContext, countdown } from "../../base/call-context.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { AccessAdmin } from "../../core/cluster/access-info.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import { awaitView } from "./await-view.ts";
+import type { Forwarder } from "./forwarder.ts";
 
 export interface AccessCatchUpOptions {
   readonly view: ClusterView;

@@ -1,16 +1,16 @@
 /** Changes users, rules and quotas through any broker. */
 
-import { checkUserNameAtLevel } from "../../base/access/access-names.js";
-import { checkRuleNamesAtLevel } from "../../base/access/rule-names.js";
-import type { CallContext } from "../../base/call-context.js";
-import { features, supports } from "../../base/feature-level.js";
-import { featureRefusal, requireFeature } from "../../base/refusals.js";
-import type { AccessChange, AccessCommand, IdentityView } from "../../core/cluster/access-info.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import { awaitBrokers } from "./await-brokers.js";
-import { awaitView } from "./await-view.js";
-import type { Routing } from "./routing.js";
-import { checkReady } from "./topics.js";
+import { checkUserNameAtLevel } from "../../base/access/access-names.ts";
+import { checkRuleNamesAtLevel } from "../../base/access/rule-names.ts";
+import type { CallContext } from "../../base/call-context.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { featureRefusal, requireFeature } from "../../base/refusals.ts";
+import type { AccessChange, AccessCommand, IdentityView } from "../../core/cluster/access-info.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import { awaitBrokers } from "./await-brokers.ts";
+import { awaitView } from "./await-view.ts";
+import type { Routing } from "./routing.ts";
+import { checkReady } from "./topics.ts";
 
 /** The maximum time that an answer waits for this broker to apply the change. */
 const VISIBLE_MS_MAX = 10_000;

@@ -1,21 +1,21 @@
-import { partitionOfKey } from "../../base/algorithms/murmur2.js";
-import type { CallContext } from "../../base/call-context.js";
-import { features, supports } from "../../base/feature-level.js";
-import { hasJobFeatures } from "../../base/queues/job-options.js";
-import { featureRefusal, metadataNotRead, requireFeature, topicNotFound } from "../../base/refusals.js";
-import type { GrownTopic } from "../../base/topics/growth.js";
-import { openPartitionsOf, routedByFor, routingKeyOf } from "../../base/topics/key-routing.js";
-import { shownLeader } from "../../core/cluster/shown-leader.js";
-import { mapSome } from "./map-some.js";
+import { partitionOfKey } from "../../base/algorithms/murmur2.ts";
+import type { CallContext } from "../../base/call-context.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { hasJobFeatures } from "../../base/queues/job-options.ts";
+import { featureRefusal, metadataNotRead, requireFeature, topicNotFound } from "../../base/refusals.ts";
+import type { GrownTopic } from "../../base/topics/growth.ts";
+import { openPartitionsOf, routedByFor, routingKeyOf } from "../../base/topics/key-routing.ts";
+import { shownLeader } from "../../core/cluster/shown-leader.ts";
+import { mapSome } from "./map-some.ts";
 import {
   jobsOf,
   type PartitionAppend,
   type PartitionRecords,
   type PlainRecord,
   type WrittenRecords,
-} from "./plain-record.js";
-import type { RemoteBroker } from "./remote-broker.js";
-import type { Routing } from "./routing.js";
+} from "./plain-record.ts";
+import type { RemoteBroker } from "./remote-broker.ts";
+import type { Routing } from "./routing.ts";
 
 /**
  * Distributes records over the partitions of a topic by their keys or, without one, by their job ids. All other records

@@ -1,5 +1,5 @@
-import { toQuireError } from "../../base/errors.js";
-import type { SessionCall } from "../security/session-call.js";
+import { toQuireError } from "../../base/errors.ts";
+import type { SessionCall } from "../security/session-call.ts";
 
 /** Runs a change, and records it with its outcome. @param object undefined for a request that only validates */
 export async function audited<T>(

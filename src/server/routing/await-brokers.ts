@@ -3,13 +3,13 @@
  * on, because those do not ask the controller first.
  */
 
-import { type CallContext, countdown, ownCall } from "../../base/call-context.js";
-import { features, supports } from "../../base/feature-level.js";
-import type { NodeId } from "../../base/ids.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import { awaitGroups, awaitView } from "./await-view.js";
-import type { ViewVersions } from "./request-types.js";
-import type { Routing } from "./routing.js";
+import { type CallContext, countdown, ownCall } from "../../base/call-context.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import { awaitGroups, awaitView } from "./await-view.ts";
+import type { ViewVersions } from "./request-types.ts";
+import type { Routing } from "./routing.ts";
 
 const ANY: ViewVersions = {
   accessVersion: 0,

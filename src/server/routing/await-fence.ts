@@ -1,9 +1,9 @@
 /** For requests whose records this broker has placed by a view that lacks a fence. */
-import type { CallContext } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import { isFencedOff } from "../../base/topics/key-routing.js";
-import { awaitView } from "./await-view.js";
-import type { Routing } from "./routing.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import { isFencedOff } from "../../base/topics/key-routing.ts";
+import { awaitView } from "./await-view.ts";
+import type { Routing } from "./routing.ts";
 
 /** A fence is usually recorded within milliseconds, but that needs a controller. */
 const WAIT_MS_MAX = 5_000;

@@ -1,7 +1,7 @@
-import type { CallContext } from "../../base/call-context.js";
-import { pause } from "../../base/waiting.js";
-import { queueTime, timeUnknown } from "../../core/broker/queues/queue-services.js";
-import type { Routing } from "./routing.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { pause } from "../../base/waiting.ts";
+import { queueTime, timeUnknown } from "../../core/broker/queues/queue-services.ts";
+import type { Routing } from "./routing.ts";
 
 const CHECK_MS = 50;
 

@@ -1,6 +1,6 @@
-import type { Clock } from "../../base/ports.js";
-import type { GroupsView } from "../../core/cluster/group-info.js";
-import type { ClusterView } from "../../core/cluster/view.js";
+import type { Clock } from "../../base/ports.ts";
+import type { GroupsView } from "../../core/cluster/group-info.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
 
 /**
  * Waits until the cluster view changes and `shows` then returns true. Also resolves after `waitMs`, and when `signal`

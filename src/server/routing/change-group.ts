@@ -1,10 +1,10 @@
-import type { CallContext } from "../../base/call-context.js";
-import { chooseCoordinator } from "../../core/broker/groups/choose-coordinator.js";
-import type { GroupChange, GroupInfo } from "../../core/cluster/group-info.js";
-import { awaitBrokers } from "./await-brokers.js";
-import { awaitGroups } from "./await-view.js";
-import { showsVersion } from "./newest-group.js";
-import type { Routing } from "./routing.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { chooseCoordinator } from "../../core/broker/groups/choose-coordinator.ts";
+import type { GroupChange, GroupInfo } from "../../core/cluster/group-info.ts";
+import { awaitBrokers } from "./await-brokers.ts";
+import { awaitGroups } from "./await-view.ts";
+import { showsVersion } from "./newest-group.ts";
+import type { Routing } from "./routing.ts";
 
 /** The maximum time that an answer waits for this broker's cluster view to show the change. */
 const VISIBLE_MS_MAX = 2_000;

@@ -1,15 +1,15 @@
-import { countdown, ownCall } from "../../base/call-context.js";
-import { features } from "../../base/feature-level.js";
+import { countdown, ownCall } from "../../base/call-context.ts";
+import { features } from "../../base/feature-level.ts";
 import type {
   Progress,
   ProgressRequest,
   RelativeCalls,
   Relatives,
   SuccessorRequest,
-} from "../../core/broker/compaction/relatives.js";
-import type { SuccessorPage } from "../../core/broker/compaction/successors.js";
-import { onCluster } from "./needs.js";
-import type { Routing } from "./routing.js";
+} from "../../core/broker/compaction/relatives.ts";
+import type { SuccessorPage } from "../../core/broker/compaction/successors.ts";
+import { onCluster } from "./needs.ts";
+import type { Routing } from "./routing.ts";
 
 const CALL_MS_MAX = 10_000;
 const REQUESTS_PER_CALL = 1_000;

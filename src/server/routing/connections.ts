@@ -1,22 +1,22 @@
 /** Lists and closes the connections of clients through any broker. */
 
-import type { CallContext } from "../../base/call-context.js";
-import type { ConnectionDescription } from "../../base/connections/connection-description.js";
-import { connectionNotFound, parseConnectionId } from "../../base/connections/connection-id.js";
+import type { CallContext } from "../../base/call-context.ts";
+import type { ConnectionDescription } from "../../base/connections/connection-description.ts";
+import { connectionNotFound, parseConnectionId } from "../../base/connections/connection-id.ts";
 import {
   type ConnectionQuery,
   comparePlaces,
   placeOf,
   type SelectedConnections,
-} from "../../base/connections/connection-query.js";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import type { NodeId } from "../../base/ids.js";
-import { connectionLimits } from "../../base/limits.js";
-import { NoAnswerError } from "../../base/no-answer-error.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import type { Routing } from "./routing.js";
-import { checkReady } from "./topics.js";
+} from "../../base/connections/connection-query.ts";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { connectionLimits } from "../../base/limits.ts";
+import { NoAnswerError } from "../../base/no-answer-error.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import type { Routing } from "./routing.ts";
+import { checkReady } from "./topics.ts";
 
 /** The connections of this broker. */
 export interface LocalConnections {

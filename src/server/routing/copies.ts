@@ -1,9 +1,9 @@
 /** Reads and writes copies of partitions through their leaders. */
-import { type CallContext, countdown } from "../../base/call-context.js";
-import { toQuireError } from "../../base/errors.js";
-import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../../core/broker/copies/copies-port.js";
-import { findQueue } from "./queues/queue-groups.js";
-import type { Routing } from "./routing.js";
+import { type CallContext, countdown } from "../../base/call-context.ts";
+import { toQuireError } from "../../base/errors.ts";
+import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../../core/broker/copies/copies-port.ts";
+import { findQueue } from "./queues/queue-groups.ts";
+import type { Routing } from "./routing.ts";
 
 export function readCopy(
   { clock, dataPlane, forwarder }: Routing,

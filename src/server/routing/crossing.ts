@@ -2,10 +2,10 @@
  * The port between an exchange of one protocol and the subscribers of another, as AMQP and MQTT have them. Each side
  * passes on only the messages of its own publishers, so no message returns. src/protocols/README.md has the reasons.
  */
-import type { Permission } from "../../base/access/access.js";
-import type { QuireError } from "../../base/errors.js";
-import type { ScopedName } from "../../base/queues/served-queue.js";
-import type { SessionCall } from "../security/session-call.js";
+import type { Permission } from "../../base/access/access.ts";
+import type { QuireError } from "../../base/errors.ts";
+import type { ScopedName } from "../../base/queues/served-queue.ts";
+import type { SessionCall } from "../security/session-call.ts";
 
 /** The parts of a message that both sides know. */
 export interface CrossingMessage {

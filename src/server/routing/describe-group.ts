@@ -1,26 +1,26 @@
-import { type CallContext, maySee } from "../../base/call-context.js";
-import { type QuireError, type Reason, toQuireError } from "../../base/errors.js";
-import type { ReplicaSetId } from "../../base/ids.js";
-import { subscriptionMatcher } from "../../base/topics/companion-topic.js";
-import { chooseCoordinator } from "../../core/broker/groups/choose-coordinator.js";
-import type { GroupRunner } from "../../core/broker/groups/group-runner.js";
-import { isPattern } from "../../core/broker/groups/missing-start-offsets.js";
-import type { GroupInfo } from "../../core/cluster/group-info.js";
-import { groupNotFound } from "../../core/cluster/metadata/group-change.js";
-import type { TopicPartition } from "../../core/cluster/view.js";
-import { findWaits } from "./find-waits.js";
+import { type CallContext, maySee } from "../../base/call-context.ts";
+import { type QuireError, type Reason, toQuireError } from "../../base/errors.ts";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import { subscriptionMatcher } from "../../base/topics/companion-topic.ts";
+import { chooseCoordinator } from "../../core/broker/groups/choose-coordinator.ts";
+import type { GroupRunner } from "../../core/broker/groups/group-runner.ts";
+import { isPattern } from "../../core/broker/groups/missing-start-offsets.ts";
+import type { GroupInfo } from "../../core/cluster/group-info.ts";
+import { groupNotFound } from "../../core/cluster/metadata/group-change.ts";
+import type { TopicPartition } from "../../core/cluster/view.ts";
+import { findWaits } from "./find-waits.ts";
 import type {
   DescribedMember,
   DescribedPartition,
   GroupDescription,
   GroupPlace,
   GroupSummary,
-} from "./group-description.js";
-import { committedOffsets } from "./group-offsets.js";
-import { newestGroup } from "./newest-group.js";
-import type { GroupOffset } from "./request-types.js";
-import type { Routing } from "./routing.js";
-import { shownOffsets } from "./shown-offsets.js";
+} from "./group-description.ts";
+import { committedOffsets } from "./group-offsets.ts";
+import { newestGroup } from "./newest-group.ts";
+import type { GroupOffset } from "./request-types.ts";
+import type { Routing } from "./routing.ts";
+import { shownOffsets } from "./shown-offsets.ts";
 
 /** A text that sorts after every member id and every topic name. */
 const END = "~";

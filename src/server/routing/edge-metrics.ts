@@ -1,5 +1,5 @@
-import type { QuireError } from "../../base/errors.js";
-import type { Counter, Histogram, Metrics } from "../../base/ports.js";
+import type { QuireError } from "../../base/errors.ts";
+import type { Counter, Histogram, Metrics } from "../../base/ports.ts";
 
 /**
  * Counts the errors that clients get, and measures how long producers wait. A forwarded request counts only on the

@@ -1,13 +1,13 @@
 /** Checks and encodes records that a client has not encoded as a batch. */
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { checkJobOptions, PROTOCOL_NAMES } from "../../base/queues/job-options.js";
-import { plainHeader, type RecordBatchHeader } from "../../base/records/record-batch.js";
-import { walkRecords } from "../../base/records/records-walk.js";
-import { LARGE_RECORD_REMEDY, LARGEST_SIZES, type SizeLimits, sizeLimitsOf } from "../../base/topics/size-limits.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import { RecordsEncoder } from "../../wire/codecs/records-codec.js";
-import type { PartitionRecords, PlainRecord } from "./plain-record.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { checkJobOptions, PROTOCOL_NAMES } from "../../base/queues/job-options.ts";
+import { plainHeader, type RecordBatchHeader } from "../../base/records/record-batch.ts";
+import { walkRecords } from "../../base/records/records-walk.ts";
+import { LARGE_RECORD_REMEDY, LARGEST_SIZES, type SizeLimits, sizeLimitsOf } from "../../base/topics/size-limits.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import { RecordsEncoder } from "../../wire/codecs/records-codec.ts";
+import type { PartitionRecords, PlainRecord } from "./plain-record.ts";
 
 export interface PlainBatch extends RecordBatchHeader {
   readonly body: Buffer;

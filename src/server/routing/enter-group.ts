@@ -1,17 +1,17 @@
-import type { CallContext } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import type { ReplicaSetId } from "../../base/ids.js";
-import { topicNotFound } from "../../base/refusals.js";
-import type { Position } from "../../core/broker/data-plane-port.js";
-import type { MemberRequest } from "../../core/broker/groups/group-coordinator.js";
-import { filterRefusal } from "../../core/broker/groups/group-filter.js";
-import type { Owned } from "../../core/broker/groups/member-session.js";
-import { type GroupsView, protocolRefusal } from "../../core/cluster/group-info.js";
-import type { ClusterView, TopicPartition } from "../../core/cluster/view.js";
-import { newestGroup } from "./newest-group.js";
-import type { Routing } from "./routing.js";
-import type { StartOffsets } from "./start-offsets.js";
-import { checkReady } from "./topics.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import { topicNotFound } from "../../base/refusals.ts";
+import type { Position } from "../../core/broker/data-plane-port.ts";
+import type { MemberRequest } from "../../core/broker/groups/group-coordinator.ts";
+import { filterRefusal } from "../../core/broker/groups/group-filter.ts";
+import type { Owned } from "../../core/broker/groups/member-session.ts";
+import { type GroupsView, protocolRefusal } from "../../core/cluster/group-info.ts";
+import type { ClusterView, TopicPartition } from "../../core/cluster/view.ts";
+import { newestGroup } from "./newest-group.ts";
+import type { Routing } from "./routing.ts";
+import type { StartOffsets } from "./start-offsets.ts";
+import { checkReady } from "./topics.ts";
 
 /**
  * The maximum time to look up a member's topics before it enters its group. Commits of start offsets have their own

@@ -1,18 +1,18 @@
 /** Finds out where a group is behind, and which keys wait there. */
-import { type CallContext, countdown, ownCall } from "../../base/call-context.js";
-import { QuireError, toRefusal } from "../../base/errors.js";
-import { compileFilter } from "../../base/filters/compile-filter.js";
-import type { Filter } from "../../base/filters/filter.js";
-import { offset } from "../../base/ids.js";
-import { KIB } from "../../base/limits.js";
-import { servedBytesMaxOf } from "../../base/topics/size-limits.js";
-import type { Backlog, KeySample, PartitionBacklog } from "../../core/broker/group-offsets/backlog.js";
-import { RecordsCursor } from "../../wire/codecs/records-codec.js";
-import { firstPlace } from "./describe-group.js";
-import { fetch } from "./fetch.js";
-import type { DescribedPartition, GroupDescription, GroupPlace } from "./group-description.js";
-import type { Routing } from "./routing.js";
-import { selectBatches } from "./streams/follow/select-batches.js";
+import { type CallContext, countdown, ownCall } from "../../base/call-context.ts";
+import { QuireError, toRefusal } from "../../base/errors.ts";
+import { compileFilter } from "../../base/filters/compile-filter.ts";
+import type { Filter } from "../../base/filters/filter.ts";
+import { offset } from "../../base/ids.ts";
+import { KIB } from "../../base/limits.ts";
+import { servedBytesMaxOf } from "../../base/topics/size-limits.ts";
+import type { Backlog, KeySample, PartitionBacklog } from "../../core/broker/group-offsets/backlog.ts";
+import { RecordsCursor } from "../../wire/codecs/records-codec.ts";
+import { firstPlace } from "./describe-group.ts";
+import { fetch } from "./fetch.ts";
+import type { DescribedPartition, GroupDescription, GroupPlace } from "./group-description.ts";
+import type { Routing } from "./routing.ts";
+import { selectBatches } from "./streams/follow/select-batches.ts";
 
 const EXAMINE_MS_MAX = 10_000;
 /** The sample comes from several places of the backlog, so that one burst of a key does not decide. */

@@ -1,9 +1,9 @@
-import type { CallContext } from "../../base/call-context.js";
-import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import { checkFeatureLevelSupport } from "../../core/cluster/controller/brokers-admin.js";
-import { awaitBrokers } from "./await-brokers.js";
-import { awaitView } from "./await-view.js";
-import type { Routing } from "./routing.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
+import { checkFeatureLevelSupport } from "../../core/cluster/controller/brokers-admin.ts";
+import { awaitBrokers } from "./await-brokers.ts";
+import { awaitView } from "./await-view.ts";
+import type { Routing } from "./routing.ts";
 
 /** The maximum time that an answer waits for this broker to apply the new level. */
 const VISIBLE_MS_MAX = 2_000;

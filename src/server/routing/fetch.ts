@@ -1,10 +1,10 @@
-import { type CallContext, countdown } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import type { FetchRequest } from "../../core/broker/data-plane-port.js";
-import { batchesForBroker, type FetchedRecords } from "./fetched-batch.js";
-import type { ForwardableRequest } from "./forwarder.js";
-import { nearBroker } from "./near-broker.js";
-import type { Routing } from "./routing.js";
+import { type CallContext, countdown } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { FetchRequest } from "../../core/broker/data-plane-port.ts";
+import { batchesForBroker, type FetchedRecords } from "./fetched-batch.ts";
+import type { ForwardableRequest } from "./forwarder.ts";
+import { nearBroker } from "./near-broker.ts";
+import type { Routing } from "./routing.ts";
 
 /** Reads batches of a partition through its leader, or through a follower in the client's rack. */
 export function fetch(

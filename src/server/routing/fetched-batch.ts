@@ -1,7 +1,7 @@
 /** Batches as readers get them, from this broker or through another one. */
-import { BodyFormat, type Frame } from "../../base/records/frame.js";
-import type { DataPlane, FetchResult, OfferedBatch } from "../../core/broker/data-plane-port.js";
-import { encodeExpiries } from "../../core/broker/formats/job-expiries.js";
+import { BodyFormat, type Frame } from "../../base/records/frame.ts";
+import type { DataPlane, FetchResult, OfferedBatch } from "../../core/broker/data-plane-port.ts";
+import { encodeExpiries } from "../../core/broker/formats/job-expiries.ts";
 
 /** A stored batch without the parts of its frame that only brokers need. */
 export interface FetchedBatch extends OfferedBatch {

@@ -1,16 +1,16 @@
 /** Finds the children of a growth that a reader may not get yet, because it has not passed the fences before them. */
 
-import { type CallContext, ownCall } from "../../base/call-context.js";
-import { QuireError, toRefusal } from "../../base/errors.js";
-import { features } from "../../base/feature-level.js";
-import { ancestorsOf } from "../../base/topics/growth.js";
-import type { PartitionWait } from "../../base/topics/partition-wait.js";
-import type { FenceDistance, FenceQuery } from "../../core/broker/data-plane-port.js";
-import type { GroupInfo } from "../../core/cluster/group-info.js";
-import type { TopicPartition } from "../../core/cluster/view.js";
-import { brokersOnly } from "./needs.js";
-import type { AskPartitions } from "./peers/peer-call.js";
-import type { Routing } from "./routing.js";
+import { type CallContext, ownCall } from "../../base/call-context.ts";
+import { QuireError, toRefusal } from "../../base/errors.ts";
+import { features } from "../../base/feature-level.ts";
+import { ancestorsOf } from "../../base/topics/growth.ts";
+import type { PartitionWait } from "../../base/topics/partition-wait.ts";
+import type { FenceDistance, FenceQuery } from "../../core/broker/data-plane-port.ts";
+import type { GroupInfo } from "../../core/cluster/group-info.ts";
+import type { TopicPartition } from "../../core/cluster/view.ts";
+import { brokersOnly } from "./needs.ts";
+import type { AskPartitions } from "./peers/peer-call.ts";
+import type { Routing } from "./routing.ts";
 
 const QUERIES_PER_CALL = 1_000;
 

@@ -1,17 +1,17 @@
-import { InvariantError } from "../../base/assert.js";
-import type { CallContext } from "../../base/call-context.js";
-import { QuireError, type Reason, toQuireError } from "../../base/errors.js";
-import type { NodeId } from "../../base/ids.js";
-import { NoAnswerError } from "../../base/no-answer-error.js";
-import type { Clock } from "../../base/ports.js";
-import { metadataBehind, notConnected } from "../../base/refusals.js";
-import { Backoff } from "../../base/retry.js";
-import type { BrokerInfo, ClusterView, TopicPartition } from "../../core/cluster/view.js";
-import { awaitView } from "./await-view.js";
-import { mapSome } from "./map-some.js";
-import { type ConnectBroker, otherBroker, type RemoteBroker } from "./remote-broker.js";
-import { RemoteCalls } from "./remote-calls.js";
-import { isMissing, type TopicLookup } from "./topic-lookup.js";
+import { InvariantError } from "../../base/assert.ts";
+import type { CallContext } from "../../base/call-context.ts";
+import { QuireError, type Reason, toQuireError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { NoAnswerError } from "../../base/no-answer-error.ts";
+import type { Clock } from "../../base/ports.ts";
+import { metadataBehind, notConnected } from "../../base/refusals.ts";
+import { Backoff } from "../../base/retry.ts";
+import type { BrokerInfo, ClusterView, TopicPartition } from "../../core/cluster/view.ts";
+import { awaitView } from "./await-view.ts";
+import { mapSome } from "./map-some.ts";
+import { type ConnectBroker, otherBroker, type RemoteBroker } from "./remote-broker.ts";
+import { RemoteCalls } from "./remote-calls.ts";
+import { isMissing, type TopicLookup } from "./topic-lookup.ts";
 
 export interface ForwarderOptions {
   readonly view: ClusterView;

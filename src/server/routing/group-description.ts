@@ -1,10 +1,10 @@
-import type { QuireError } from "../../base/errors.js";
-import type { Filter } from "../../base/filters/filter.js";
-import type { NodeId } from "../../base/ids.js";
-import type { PartitionWait } from "../../base/topics/partition-wait.js";
-import type { AssignmentStrategy, GroupMemberInfo, GroupOwner } from "../../core/cluster/group-info.js";
-import type { TopicPartition } from "../../core/cluster/view.js";
-import type { GroupOffset } from "./request-types.js";
+import type { QuireError } from "../../base/errors.ts";
+import type { Filter } from "../../base/filters/filter.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { PartitionWait } from "../../base/topics/partition-wait.ts";
+import type { AssignmentStrategy, GroupMemberInfo, GroupOwner } from "../../core/cluster/group-info.ts";
+import type { TopicPartition } from "../../core/cluster/view.ts";
+import type { GroupOffset } from "./request-types.ts";
 
 /** A `reconciling` consumer group has not reached its target assignment yet. */
 export type GroupState = "empty" | "stable" | "reconciling";

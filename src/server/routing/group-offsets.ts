@@ -1,9 +1,9 @@
-import type { CallContext } from "../../base/call-context.js";
-import type { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import type { CommittedOffsetQuery, OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.js";
-import type { CommitResult, GroupOffset } from "./request-types.js";
-import type { Routing } from "./routing.js";
+import type { CallContext } from "../../base/call-context.ts";
+import type { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import type { CommittedOffsetQuery, OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.ts";
+import type { CommitResult, GroupOffset } from "./request-types.ts";
+import type { Routing } from "./routing.ts";
 
 /**
  * Commits or resets offsets of one consumer group and member through the leaders of the partitions. Returns one outcome

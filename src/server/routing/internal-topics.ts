@@ -1,14 +1,14 @@
 /** Creates the topics of coordinators at their first use. */
 
-import type { CallContext } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import type { Feature } from "../../base/feature-level.js";
-import { MIB } from "../../base/limits.js";
-import { metadataBehind } from "../../base/refusals.js";
-import { countMachines } from "../../core/cluster/failure-domains.js";
-import { isLost } from "../../core/cluster/lost-broker.js";
-import { awaitView } from "./await-view.js";
-import type { Routing } from "./routing.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { Feature } from "../../base/feature-level.ts";
+import { MIB } from "../../base/limits.ts";
+import { metadataBehind } from "../../base/refusals.ts";
+import { countMachines } from "../../core/cluster/failure-domains.ts";
+import { isLost } from "../../core/cluster/lost-broker.ts";
+import { awaitView } from "./await-view.ts";
+import type { Routing } from "./routing.ts";
 
 /** The maximum time that a request waits until this broker knows the new topic. */
 const VISIBLE_MS_MAX = 2_000;

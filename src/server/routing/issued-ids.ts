@@ -1,12 +1,12 @@
 /** Lets a broker accept the ids that another broker has just given to a client. */
 
-import { type CallContext, countdown } from "../../base/call-context.js";
-import { features, supports } from "../../base/feature-level.js";
-import { onAbort } from "../../base/on-abort.js";
-import { awaitView } from "./await-view.js";
-import { CATCH_UP_MS_MAX } from "./operations/ask-version.js";
-import { type IssuedIds, showsIds } from "./operations/shows-ids.js";
-import type { Routing } from "./routing.js";
+import { type CallContext, countdown } from "../../base/call-context.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import { awaitView } from "./await-view.ts";
+import { CATCH_UP_MS_MAX } from "./operations/ask-version.ts";
+import { type IssuedIds, showsIds } from "./operations/shows-ids.ts";
+import type { Routing } from "./routing.ts";
 
 /**
  * Waits until this broker's cluster view shows ids, for at most `CATCH_UP_MS_MAX`. The wait ends early if the

@@ -1,9 +1,9 @@
-import type { CallContext } from "../../base/call-context.js";
-import type { GroupInfo } from "../../core/cluster/group-info.js";
-import { summarizeGroup } from "./describe-group.js";
-import type { GroupState, GroupSummary } from "./group-description.js";
-import type { GroupSelection } from "./request-types.js";
-import type { Routing } from "./routing.js";
+import type { CallContext } from "../../base/call-context.ts";
+import type { GroupInfo } from "../../core/cluster/group-info.ts";
+import { summarizeGroup } from "./describe-group.ts";
+import type { GroupState, GroupSummary } from "./group-description.ts";
+import type { GroupSelection } from "./request-types.ts";
+import type { Routing } from "./routing.ts";
 
 /**
  * The maximum time for the answer of a group coordinator. Without this answer, the states of its groups are unknown.

@@ -1,8 +1,8 @@
-import type { CallContext } from "../../base/call-context.js";
-import type { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import type { ListedOffset, OffsetQuery } from "./request-types.js";
-import type { Routing } from "./routing.js";
+import type { CallContext } from "../../base/call-context.ts";
+import type { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import type { ListedOffset, OffsetQuery } from "./request-types.ts";
+import type { Routing } from "./routing.ts";
 
 /**
  * Looks up the offsets of positions, through the leaders of the partitions. Returns one outcome for each query, in the

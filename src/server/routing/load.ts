@@ -1,15 +1,15 @@
 /** Finds who causes the load of the cluster, through any broker. */
 
-import { groupBy } from "../../base/algorithms/group-by.js";
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import type { CallContext } from "../../base/call-context.js";
-import { toQuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import type { NodeId } from "../../base/ids.js";
-import { busiestFirst, SOURCES_MAX } from "../../base/load/busiest.js";
-import type { ClusterLoad, LoadSource } from "../../base/load/load-source.js";
-import type { Routing } from "./routing.js";
-import { checkReady } from "./topics.js";
+import { groupBy } from "../../base/algorithms/group-by.ts";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import type { CallContext } from "../../base/call-context.ts";
+import { toQuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { busiestFirst, SOURCES_MAX } from "../../base/load/busiest.ts";
+import type { ClusterLoad, LoadSource } from "../../base/load/load-source.ts";
+import type { Routing } from "./routing.ts";
+import { checkReady } from "./topics.ts";
 
 /** The busiest sources of this broker. */
 export interface LocalLoad {

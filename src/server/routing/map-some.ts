@@ -1,4 +1,4 @@
-import type { Lane } from "../../base/scheduler/scheduler.js";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
 
 /**
  * Calls `map` for each item, with at most `atATime` calls in progress. Returns the results in the order of the items.

@@ -1,7 +1,7 @@
-import type { NodeId } from "../../base/ids.js";
-import type { ReadTarget } from "../../core/broker/data-plane-port.js";
-import { nearFollower } from "../../core/broker/read/follower-reads.js";
-import type { ClusterView } from "../../core/cluster/view.js";
+import type { NodeId } from "../../base/ids.ts";
+import type { ReadTarget } from "../../core/broker/data-plane-port.ts";
+import { nearFollower } from "../../core/broker/read/follower-reads.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
 
 /**
  * Returns the follower from which this broker reads for a client, or undefined for the leader. The records of a broker

@@ -3,16 +3,16 @@
  * metadata.
  */
 
-import type { Operation, Permission } from "../../base/access/access.js";
-import { isSameFilter, normalFilter } from "../../base/filters/filter.js";
-import { suspendsRetentionLonger } from "../../base/queues/abandonment-rules.js";
-import { UNSET_QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.js";
-import { defaultQueueSettings, type QueueSettings } from "../../base/queues/queue-settings.js";
-import type { LocalQueues } from "../../core/broker/queues/local-queues.js";
-import type { ConfigureQueue } from "../../core/cluster/queue-info.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import { toChangeOwnedGroup, toDrainOwnedGroup, toTouchCompanionGroup, toUseOwnedGroup } from "./owner-permissions.js";
-import type { Peers } from "./peers/peers.js";
+import type { Operation, Permission } from "../../base/access/access.ts";
+import { isSameFilter, normalFilter } from "../../base/filters/filter.ts";
+import { suspendsRetentionLonger } from "../../base/queues/abandonment-rules.ts";
+import { UNSET_QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.ts";
+import { defaultQueueSettings, type QueueSettings } from "../../base/queues/queue-settings.ts";
+import type { LocalQueues } from "../../core/broker/queues/local-queues.ts";
+import type { ConfigureQueue } from "../../core/cluster/queue-info.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import { toChangeOwnedGroup, toDrainOwnedGroup, toTouchCompanionGroup, toUseOwnedGroup } from "./owner-permissions.ts";
+import type { Peers } from "./peers/peers.ts";
 
 /** Resolves the ids in requests to names, and the kinds of requests between brokers to their rows. */
 export interface Lookup {

@@ -1,9 +1,9 @@
-import type { CallContext } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import type { GroupInfo, GroupsView, GroupVersion } from "../../core/cluster/group-info.js";
-import { awaitGroups } from "./await-view.js";
-import { askVersion } from "./operations/ask-version.js";
-import type { Routing } from "./routing.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { GroupInfo, GroupsView, GroupVersion } from "../../core/cluster/group-info.ts";
+import { awaitGroups } from "./await-view.ts";
+import { askVersion } from "./operations/ask-version.ts";
+import type { Routing } from "./routing.ts";
 
 /**
  * Returns a consumer group after this broker's cluster view has caught up with its acknowledged changes. Without this,

@@ -1,13 +1,13 @@
-import { type CallContext, countdown } from "../../base/call-context.js";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { metadataBehind } from "../../base/refusals.js";
-import type { TopicInfo } from "../../core/cluster/view.js";
-import { awaitView } from "./await-view.js";
-import { askVersion, CATCH_UP_MS_MAX } from "./operations/ask-version.js";
-import type { TopicVersion } from "./operations/controller-calls.js";
-import type { Routing } from "./routing.js";
-import { findTopic } from "./topics.js";
+import { type CallContext, countdown } from "../../base/call-context.ts";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { metadataBehind } from "../../base/refusals.ts";
+import type { TopicInfo } from "../../core/cluster/view.ts";
+import { awaitView } from "./await-view.ts";
+import { askVersion, CATCH_UP_MS_MAX } from "./operations/ask-version.ts";
+import type { TopicVersion } from "./operations/controller-calls.ts";
+import type { Routing } from "./routing.ts";
+import { findTopic } from "./topics.ts";
 
 /**
  * Like `findTopic`, after `catchUpWithTopic`. It always asks the controller, so it is only for administrative requests.

@@ -1,4 +1,4 @@
-import type { Routing } from "./routing.js";
+import type { Routing } from "./routing.ts";
 
 /** Notes a request for a valid name, if its topic is missing and the original broker would have created it. */
 export function noteMissingTopic(

@@ -1,8 +1,8 @@
-import { countdown, ownCall } from "../../base/call-context.js";
-import { features, supports } from "../../base/feature-level.js";
-import { ANY_SOURCE, sourceMarks } from "../../base/topics/source-topics.js";
-import type { Routing } from "./routing.js";
-import { updateTopic } from "./topics.js";
+import { countdown, ownCall } from "../../base/call-context.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { ANY_SOURCE, sourceMarks } from "../../base/topics/source-topics.ts";
+import type { Routing } from "./routing.ts";
+import { updateTopic } from "./topics.ts";
 
 const UPDATE_MS = 10_000;
 

@@ -1,4 +1,4 @@
-import { assert } from "../../base/assert.js";
+import { assert } from "../../base/assert.ts";
 
 /** A batch whose outcome is not known or not delivered yet. */
 export class PendingBatch<Outcome> {

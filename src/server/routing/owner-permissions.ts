@@ -5,15 +5,15 @@
  * purges it. Programs rely on them, so they stay, for the users who may make the owner's call. The controller refuses
  * those without such an equal: see base/queues/served-queue-guards.ts.
  */
-import { implied, type Operation, type Permission, waivable } from "../../base/access/access.js";
-import { onQueue } from "../../base/access/scoped-rule-names.js";
-import type { QueueSettings } from "../../base/queues/queue-settings.js";
-import type { ScopedName } from "../../base/queues/served-queue.js";
-import { droppingSetting, servedQueueCommand, servesQueue } from "../../base/queues/served-queue-guards.js";
-import { shortensRetention } from "../../base/topics/cleanup.js";
-import { isCompanionGroup, targetOf } from "../../base/topics/companion-topic.js";
-import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
-import type { ClusterView, TopicChange } from "../../core/cluster/view.js";
+import { implied, type Operation, type Permission, waivable } from "../../base/access/access.ts";
+import { onQueue } from "../../base/access/scoped-rule-names.ts";
+import type { QueueSettings } from "../../base/queues/queue-settings.ts";
+import type { ScopedName } from "../../base/queues/served-queue.ts";
+import { droppingSetting, servedQueueCommand, servesQueue } from "../../base/queues/served-queue-guards.ts";
+import { shortensRetention } from "../../base/topics/cleanup.ts";
+import { isCompanionGroup, targetOf } from "../../base/topics/companion-topic.ts";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
+import type { ClusterView, TopicChange } from "../../core/cluster/view.ts";
 
 export const queueOwning = (view: ClusterView, topic: string) =>
   view.queuesOfTopic(topic).find(({ ownsTopic }) => ownsTopic);

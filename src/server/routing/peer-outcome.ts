@@ -1,5 +1,5 @@
 /** An answer or a refusal, as JSON between brokers. */
-import { QuireError, type QuireErrorOptions, type Reason, toRefusal } from "../../base/errors.js";
+import { QuireError, type QuireErrorOptions, type Reason, toRefusal } from "../../base/errors.ts";
 
 export type Outcome =
   | { readonly answer: unknown }

@@ -1,8 +1,8 @@
 /** Records before they are encoded, and the request that appends their batch. */
-import type { BatchJob, JobOptions } from "../../base/queues/job-options.js";
-import type { AcksName } from "../../base/records/record-batch.js";
-import type { OfferedBatch, ProduceResult } from "../../core/broker/data-plane-port.js";
-import type { TopicPartition } from "../../core/cluster/view.js";
+import type { BatchJob, JobOptions } from "../../base/queues/job-options.ts";
+import type { AcksName } from "../../base/records/record-batch.ts";
+import type { OfferedBatch, ProduceResult } from "../../core/broker/data-plane-port.ts";
+import type { TopicPartition } from "../../core/cluster/view.ts";
 
 /** A record before it is encoded into a batch. */
 export interface PlainRecord {

@@ -1,12 +1,12 @@
-import { ownedId, SERIAL_NUMBERS } from "../../base/access/producer-owner.js";
-import { type CallContext, countdown, ownCall } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { limits } from "../../base/limits.js";
-import { COORDINATOR_PARTITIONS, coordinatorOf } from "../../base/topics/coordinator-topic.js";
-import type { ProducerInfo } from "../../core/cluster/view.js";
-import type { Routing } from "./routing.js";
-import { fenceEarlier } from "./transactions/transaction-steps.js";
+import { ownedId, SERIAL_NUMBERS } from "../../base/access/producer-owner.ts";
+import { type CallContext, countdown, ownCall } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { limits } from "../../base/limits.ts";
+import { COORDINATOR_PARTITIONS, coordinatorOf } from "../../base/topics/coordinator-topic.ts";
+import type { ProducerInfo } from "../../core/cluster/view.ts";
+import type { Routing } from "./routing.ts";
+import { fenceEarlier } from "./transactions/transaction-steps.ts";
 
 /**
  * The maximum time that this broker waits for a block of ids. All callers share the wait, so none of their deadlines

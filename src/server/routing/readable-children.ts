@@ -1,12 +1,12 @@
-import { type CallContext, countdown, ownCall } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import type { OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.js";
-import type { Child, FindReadable } from "../../core/broker/groups/waiting-children.js";
-import type { GroupInfo } from "../../core/cluster/group-info.js";
-import { findWaits } from "./find-waits.js";
-import { commitOffsets } from "./group-offsets.js";
-import { listOffsets } from "./list-offsets.js";
-import type { Routing } from "./routing.js";
+import { type CallContext, countdown, ownCall } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.ts";
+import type { Child, FindReadable } from "../../core/broker/groups/waiting-children.ts";
+import type { GroupInfo } from "../../core/cluster/group-info.ts";
+import { findWaits } from "./find-waits.ts";
+import { commitOffsets } from "./group-offsets.ts";
+import { listOffsets } from "./list-offsets.ts";
+import type { Routing } from "./routing.ts";
 
 /** A parent without a leader delays the children of the others by this time at most. */
 const STEP_MS_MAX = 1_000;

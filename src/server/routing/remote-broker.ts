@@ -1,13 +1,13 @@
-import type { CallContext } from "../../base/call-context.js";
-import type { ConnectionDescription } from "../../base/connections/connection-description.js";
-import type { ConnectionQuery, SelectedConnections } from "../../base/connections/connection-query.js";
-import type { QuireError } from "../../base/errors.js";
-import type { NodeId, Offset } from "../../base/ids.js";
-import type { LoadSource } from "../../base/load/load-source.js";
-import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../../core/broker/copies/copies-port.js";
-import type { FetchRequest } from "../../core/broker/data-plane-port.js";
-import type { CommittedOffsetQuery, OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.js";
-import type { AccessChange, AccessCommand } from "../../core/cluster/access-info.js";
+import type { CallContext } from "../../base/call-context.ts";
+import type { ConnectionDescription } from "../../base/connections/connection-description.ts";
+import type { ConnectionQuery, SelectedConnections } from "../../base/connections/connection-query.ts";
+import type { QuireError } from "../../base/errors.ts";
+import type { NodeId, Offset } from "../../base/ids.ts";
+import type { LoadSource } from "../../base/load/load-source.ts";
+import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../../core/broker/copies/copies-port.ts";
+import type { FetchRequest } from "../../core/broker/data-plane-port.ts";
+import type { CommittedOffsetQuery, OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.ts";
+import type { AccessChange, AccessCommand } from "../../core/cluster/access-info.ts";
 import type {
   BrokerInfo,
   ClusterView,
@@ -16,11 +16,11 @@ import type {
   TopicInfo,
   TopicPartition,
   TopicRequest,
-} from "../../core/cluster/view.js";
-import type { FetchedRecords } from "./fetched-batch.js";
-import type { GroupDescription, GroupPlace, GroupState } from "./group-description.js";
-import type { PeerMessage, PeerRpc } from "./peers/peer-call.js";
-import type { PartitionAppend, WrittenRecords } from "./plain-record.js";
+} from "../../core/cluster/view.ts";
+import type { FetchedRecords } from "./fetched-batch.ts";
+import type { GroupDescription, GroupPlace, GroupState } from "./group-description.ts";
+import type { PeerMessage, PeerRpc } from "./peers/peer-call.ts";
+import type { PartitionAppend, WrittenRecords } from "./plain-record.ts";
 import type {
   CommitResult,
   GroupOffset,
@@ -29,7 +29,7 @@ import type {
   OffsetQuery,
   TopicDescription,
   ViewVersions,
-} from "./request-types.js";
+} from "./request-types.ts";
 
 /**
  * Sends requests to another broker on behalf of one call. Each request has the deadline, the abort signal and the

@@ -1,9 +1,9 @@
-import { CallSignal } from "../../base/call-signal.js";
-import { QuireError } from "../../base/errors.js";
-import type { NodeId } from "../../base/ids.js";
-import { NoAnswerError } from "../../base/no-answer-error.js";
-import { onAbort } from "../../base/on-abort.js";
-import type { Clock, Timer } from "../../base/ports.js";
+import { CallSignal } from "../../base/call-signal.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { NoAnswerError } from "../../base/no-answer-error.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
 
 const TICK_MS = 200;
 /**

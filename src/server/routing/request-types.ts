@@ -2,10 +2,10 @@
  * Requests and answers that `RemoteBroker` shares with the functions of this folder. It cannot import those, because
  * they use it.
  */
-import type { NodeId, Offset } from "../../base/ids.js";
-import type { Position, ReadTarget } from "../../core/broker/data-plane-port.js";
-import type { CommittedOffset } from "../../core/broker/group-offsets/group-offsets-port.js";
-import type { PartitionLeader, TopicInfo, TopicPartition } from "../../core/cluster/view.js";
+import type { NodeId, Offset } from "../../base/ids.ts";
+import type { Position, ReadTarget } from "../../core/broker/data-plane-port.ts";
+import type { CommittedOffset } from "../../core/broker/group-offsets/group-offsets-port.ts";
+import type { PartitionLeader, TopicInfo, TopicPartition } from "../../core/cluster/view.ts";
 
 /** A topic with the leaders of its partitions, as one broker's cluster view shows them. */
 export interface TopicDescription extends Omit<TopicInfo, "assignments"> {

@@ -1,15 +1,15 @@
-import type { CallContext } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import type { Offset } from "../../base/ids.js";
-import type { Position } from "../../core/broker/data-plane-port.js";
-import type { OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.js";
-import { groupNotEmpty } from "../../core/cluster/metadata/group-change.js";
-import type { TopicPartition } from "../../core/cluster/view.js";
-import { changeGroup } from "./change-group.js";
-import { commitOffsets, committedOffsets } from "./group-offsets.js";
-import { listOffsets } from "./list-offsets.js";
-import { newestGroup } from "./newest-group.js";
-import type { Routing } from "./routing.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { Offset } from "../../base/ids.ts";
+import type { Position } from "../../core/broker/data-plane-port.ts";
+import type { OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.ts";
+import { groupNotEmpty } from "../../core/cluster/metadata/group-change.ts";
+import type { TopicPartition } from "../../core/cluster/view.ts";
+import { changeGroup } from "./change-group.ts";
+import { commitOffsets, committedOffsets } from "./group-offsets.ts";
+import { listOffsets } from "./list-offsets.ts";
+import { newestGroup } from "./newest-group.ts";
+import type { Routing } from "./routing.ts";
 
 export interface OffsetReset {
   readonly group: string;

@@ -1,6 +1,6 @@
-import { QuireError } from "../../base/errors.js";
-import type { Term } from "../../base/ids.js";
-import type { ProduceRequest } from "../../core/broker/data-plane-port.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Term } from "../../base/ids.ts";
+import type { ProduceRequest } from "../../core/broker/data-plane-port.ts";
 
 /**
  * A stream forgets completed runs only when it has this many, so that a busy producer does not pay for each of its

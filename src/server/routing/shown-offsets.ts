@@ -1,15 +1,15 @@
-import { groupBy } from "../../base/algorithms/group-by.js";
-import type { CallContext } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import { features } from "../../base/feature-level.js";
-import { limits } from "../../base/limits.js";
-import type { DataPlane } from "../../core/broker/data-plane-port.js";
-import type { CommittedOffset, ShownOffsetQuery } from "../../core/broker/group-offsets/group-offsets-port.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import { onTopic } from "./needs.js";
-import type { AskPartitions } from "./peers/peer-call.js";
-import type { Peers } from "./peers/peers.js";
-import type { GroupOffset } from "./request-types.js";
+import { groupBy } from "../../base/algorithms/group-by.ts";
+import type { CallContext } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import { features } from "../../base/feature-level.ts";
+import { limits } from "../../base/limits.ts";
+import type { DataPlane } from "../../core/broker/data-plane-port.ts";
+import type { CommittedOffset, ShownOffsetQuery } from "../../core/broker/group-offsets/group-offsets-port.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import { onTopic } from "./needs.ts";
+import type { AskPartitions } from "./peers/peer-call.ts";
+import type { Peers } from "./peers/peers.ts";
+import type { GroupOffset } from "./request-types.ts";
 
 export type ShownOffset = GroupOffset & Pick<CommittedOffset, "nextOffset">;
 export type AskParkedOffsets = AskPartitions<ShownOffsetQuery, ShownOffset | null>;

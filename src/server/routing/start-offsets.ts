@@ -1,17 +1,17 @@
-import { type CallContext, ownCall } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import type { Position } from "../../core/broker/data-plane-port.js";
-import type { OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.js";
-import { isNewer } from "../../core/broker/groups/group-compare.js";
-import type { MemberRequest } from "../../core/broker/groups/group-coordinator.js";
-import { type MissingStartOffsets, missingStartOffsets } from "../../core/broker/groups/missing-start-offsets.js";
-import type { GroupInfo, GroupSubscription } from "../../core/cluster/group-info.js";
-import type { TopicPartition } from "../../core/cluster/view.js";
-import { awaitView } from "./await-view.js";
-import { changeGroup } from "./change-group.js";
-import { commitOffsets } from "./group-offsets.js";
-import { listOffsets } from "./list-offsets.js";
-import type { Routing } from "./routing.js";
+import { type CallContext, ownCall } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { Position } from "../../core/broker/data-plane-port.ts";
+import type { OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.ts";
+import { isNewer } from "../../core/broker/groups/group-compare.ts";
+import type { MemberRequest } from "../../core/broker/groups/group-coordinator.ts";
+import { type MissingStartOffsets, missingStartOffsets } from "../../core/broker/groups/missing-start-offsets.ts";
+import type { GroupInfo, GroupSubscription } from "../../core/cluster/group-info.ts";
+import type { TopicPartition } from "../../core/cluster/view.ts";
+import { awaitView } from "./await-view.ts";
+import { changeGroup } from "./change-group.ts";
+import { commitOffsets } from "./group-offsets.ts";
+import { listOffsets } from "./list-offsets.ts";
+import type { Routing } from "./routing.ts";
 
 /** The maximum number of partitions whose offsets are committed together. */
 const PARTITIONS_AT_A_TIME = 10_000;

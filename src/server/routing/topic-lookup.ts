@@ -1,12 +1,12 @@
-import type { CallContext } from "../../base/call-context.js";
-import { QuireError, type Reason, toQuireError } from "../../base/errors.js";
-import type { NodeId } from "../../base/ids.js";
-import { NoAnswerError } from "../../base/no-answer-error.js";
-import type { Clock } from "../../base/ports.js";
-import { metadataBehind } from "../../base/refusals.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import { awaitView } from "./await-view.js";
-import { type ConnectBroker, otherBroker } from "./remote-broker.js";
+import type { CallContext } from "../../base/call-context.ts";
+import { QuireError, type Reason, toQuireError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { NoAnswerError } from "../../base/no-answer-error.ts";
+import type { Clock } from "../../base/ports.ts";
+import { metadataBehind } from "../../base/refusals.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import { awaitView } from "./await-view.ts";
+import { type ConnectBroker, otherBroker } from "./remote-broker.ts";
 
 export interface TopicLookupOptions {
   readonly view: ClusterView;

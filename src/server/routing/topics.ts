@@ -1,13 +1,13 @@
-import { checkPermissions } from "../../base/access/check-permissions.js";
-import type { CallContext } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import { type Feature, features, supports } from "../../base/feature-level.js";
-import type { NodeId, Offset } from "../../base/ids.js";
-import { featureRefusal, metadataNotRead, topicNotFound } from "../../base/refusals.js";
-import { growthInProgress } from "../../base/topics/growth.js";
-import { checkSchemasTrim } from "../../base/topics/schemas-topic.js";
-import { featuresOfSettings } from "../../base/topics/topic-settings.js";
-import { shownLeader } from "../../core/cluster/shown-leader.js";
+import { checkPermissions } from "../../base/access/check-permissions.ts";
+import type { CallContext } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import { type Feature, features, supports } from "../../base/feature-level.ts";
+import type { NodeId, Offset } from "../../base/ids.ts";
+import { featureRefusal, metadataNotRead, topicNotFound } from "../../base/refusals.ts";
+import { growthInProgress } from "../../base/topics/growth.ts";
+import { checkSchemasTrim } from "../../base/topics/schemas-topic.ts";
+import { featuresOfSettings } from "../../base/topics/topic-settings.ts";
+import { shownLeader } from "../../core/cluster/shown-leader.ts";
 import type {
   ClusterView,
   PartitionInfo,
@@ -15,13 +15,13 @@ import type {
   TopicInfo,
   TopicPartition,
   TopicRequest,
-} from "../../core/cluster/view.js";
-import { awaitBrokers } from "./await-brokers.js";
-import { awaitView } from "./await-view.js";
-import { checkGivenFences, checkGrown } from "./growth/growth-checks.js";
-import { toDeleteOwnedTopic, toTrimOwnedTopic, toUpdateOwnedTopic } from "./owner-permissions.js";
-import type { TopicDescription } from "./request-types.js";
-import type { Routing } from "./routing.js";
+} from "../../core/cluster/view.ts";
+import { awaitBrokers } from "./await-brokers.ts";
+import { awaitView } from "./await-view.ts";
+import { checkGivenFences, checkGrown } from "./growth/growth-checks.ts";
+import { toDeleteOwnedTopic, toTrimOwnedTopic, toUpdateOwnedTopic } from "./owner-permissions.ts";
+import type { TopicDescription } from "./request-types.ts";
+import type { Routing } from "./routing.ts";
 
 export const describeTopic = (view: ClusterView, { assignments, ...topic }: TopicInfo): TopicDescription => ({
   ...topic,

@@ -1,6 +1,6 @@
-import { KIB } from "../../base/limits.js";
-import type { Clock, Timer } from "../../base/ports.js";
-import type { Audit, AuditEvent } from "./audit.js";
+import { KIB } from "../../base/limits.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
+import type { Audit, AuditEvent } from "./audit.ts";
 
 /** The object of a change comes from a request, which can have megabytes. */
 const OBJECT_LENGTH_MAX = 256 * KIB;

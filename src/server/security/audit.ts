@@ -1,4 +1,4 @@
-import type { Caller } from "../../base/call-context.js";
+import type { Caller } from "../../base/call-context.ts";
 
 /** One line of the audit log. It never contains a secret or a record. */
 export interface AuditEvent {

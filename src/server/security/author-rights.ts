@@ -1,18 +1,18 @@
-import { type AccessRule, allows, implied, type Permission, type RuleLists } from "../../base/access/access.js";
-import { isStoredName } from "../../base/access/access-names.js";
-import { type Author, type Authors, authorOf } from "../../base/access/authors.js";
-import { hasDenials } from "../../base/access/check-permissions.js";
-import type { Caller } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import type { Clock, Metrics } from "../../base/ports.js";
-import type { IdentityView } from "../../core/cluster/access-info.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import type { Audit } from "./audit.js";
-import { isLockedOut } from "./logins/device-login.js";
-import { deniesName, placeholdersOf } from "./name-rules.js";
-import { type RuleWaivers, WAIVER_HINT } from "./rule-waivers.js";
-import { deniesSource, listsAllow, ruleListsOf } from "./user-permissions.js";
+import { type AccessRule, allows, implied, type Permission, type RuleLists } from "../../base/access/access.ts";
+import { isStoredName } from "../../base/access/access-names.ts";
+import { type Author, type Authors, authorOf } from "../../base/access/authors.ts";
+import { hasDenials } from "../../base/access/check-permissions.ts";
+import type { Caller } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import type { Clock, Metrics } from "../../base/ports.ts";
+import type { IdentityView } from "../../core/cluster/access-info.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import type { Audit } from "./audit.ts";
+import { isLockedOut } from "./logins/device-login.ts";
+import { deniesName, placeholdersOf } from "./name-rules.ts";
+import { type RuleWaivers, WAIVER_HINT } from "./rule-waivers.ts";
+import { deniesSource, listsAllow, ruleListsOf } from "./user-permissions.ts";
 
 export type RouteKind = "binding" | "alternate-exchange" | "dead-letter-exchange" | "dead-letter-topic" | "schedule";
 

@@ -1,13 +1,13 @@
-import type { Permission } from "../../base/access/access.js";
-import { checkPermissions, whenWithdrawn } from "../../base/access/check-permissions.js";
-import type { CallContext, Caller } from "../../base/call-context.js";
-import type { QuireError } from "../../base/errors.js";
-import { metadataNotRead } from "../../base/refusals.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import type { Audit } from "./audit.js";
-import type { RuleWaivers } from "./rule-waivers.js";
-import type { CallAccess } from "./session-call.js";
-import { UserPermissions, type UserPermissionsOptions } from "./user-permissions.js";
+import type { Permission } from "../../base/access/access.ts";
+import { checkPermissions, whenWithdrawn } from "../../base/access/check-permissions.ts";
+import type { CallContext, Caller } from "../../base/call-context.ts";
+import type { QuireError } from "../../base/errors.ts";
+import { metadataNotRead } from "../../base/refusals.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import type { Audit } from "./audit.ts";
+import type { RuleWaivers } from "./rule-waivers.ts";
+import type { CallAccess } from "./session-call.ts";
+import { UserPermissions, type UserPermissionsOptions } from "./user-permissions.ts";
 
 /** The lines that one request can add to the audit log. */
 const AUDITED_DENIALS_MAX = 20;

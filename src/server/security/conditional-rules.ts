@@ -1,11 +1,11 @@
 /** Selects the rules whose host and certificate subject a caller has. */
 
 import { isIP } from "node:net";
-import type { AccessRule } from "../../base/access/access.js";
-import { isAtHost } from "../../base/access/networks.js";
-import { hasConditions, parsePrincipal } from "../../base/access/principals.js";
-import { splitAddress } from "../../base/address.js";
-import type { Caller } from "../../base/call-context.js";
+import type { AccessRule } from "../../base/access/access.ts";
+import { isAtHost } from "../../base/access/networks.ts";
+import { hasConditions, parsePrincipal } from "../../base/access/principals.ts";
+import { splitAddress } from "../../base/address.ts";
+import type { Caller } from "../../base/call-context.ts";
 
 /** The author of a route has no address. */
 export type Origin = Partial<Pick<Caller, "address" | "subject" | "clientId">>;

@@ -1,12 +1,12 @@
-import { implied, type Permission } from "../../base/access/access.js";
-import type { Author } from "../../base/access/authors.js";
-import { hasDenials } from "../../base/access/check-permissions.js";
-import { isShared, withoutShare } from "../../base/access/level-filters.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import { isRemoved, rulesOfAuthor } from "./author-rights.js";
-import { allowsName, type Placeholders, placeholdersOf } from "./name-rules.js";
-import type { SessionCall } from "./session-call.js";
-import { listsAllow, permissionDenied } from "./user-permissions.js";
+import { implied, type Permission } from "../../base/access/access.ts";
+import type { Author } from "../../base/access/authors.ts";
+import { hasDenials } from "../../base/access/check-permissions.ts";
+import { isShared, withoutShare } from "../../base/access/level-filters.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import { isRemoved, rulesOfAuthor } from "./author-rights.ts";
+import { allowsName, type Placeholders, placeholdersOf } from "./name-rules.ts";
+import type { SessionCall } from "./session-call.ts";
+import { listsAllow, permissionDenied } from "./user-permissions.ts";
 
 /**
  * After this many denials of a connection, only the 32nd, the 64th and so on reach the controller and the audit log.

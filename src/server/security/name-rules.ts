@@ -2,8 +2,8 @@
  * Evaluates the access rules of the resource `mqtt`, whose names are filters. See docs/reference/security.md. The rules
  * of each principal become tries, because every delivery is checked.
  */
-import type { AccessRule, RuleLists } from "../../base/access/access.js";
-import { ownNameOf } from "../../base/access/access-names.js";
+import type { AccessRule, RuleLists } from "../../base/access/access.ts";
+import { ownNameOf } from "../../base/access/access-names.ts";
 
 /** The values of `%u` and `%c`. Undefined if a value cannot be one level of a name. */
 export interface Placeholders {

@@ -1,7 +1,7 @@
-import { hasOtherOwner, hasOwner } from "../../base/access/producer-owner.js";
-import type { CallContext } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import type { ClusterView } from "../../core/cluster/view.js";
+import { hasOtherOwner, hasOwner } from "../../base/access/producer-owner.ts";
+import type { CallContext } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
 
 /**
  * Returns the error for a caller who may not write with a producer id. A batch with the id of another user could fence

@@ -1,7 +1,7 @@
-import type { Permission } from "../../base/access/access.js";
-import type { Caller } from "../../base/call-context.js";
-import type { Logger } from "../../base/ports.js";
-import type { Audit } from "./audit.js";
+import type { Permission } from "../../base/access/access.ts";
+import type { Caller } from "../../base/call-context.ts";
+import type { Logger } from "../../base/ports.ts";
+import type { Audit } from "./audit.ts";
 
 /** Ends a refusal that the setting would have prevented. */
 export const WAIVER_HINT = "release 0.3.0 needed no rule for this, and auth.strictRules: false makes it a warning";

@@ -1,9 +1,9 @@
-import type { Operation, Permission, Resource } from "../../base/access/access.js";
-import type { CallContext } from "../../base/call-context.js";
-import type { QuireError } from "../../base/errors.js";
-import type { Usage } from "./quotas/meter.js";
-import type { Outflow } from "./quotas/outflow.js";
-import type { Rate } from "./quotas/precedence.js";
+import type { Operation, Permission, Resource } from "../../base/access/access.ts";
+import type { CallContext } from "../../base/call-context.ts";
+import type { QuireError } from "../../base/errors.ts";
+import type { Usage } from "./quotas/meter.ts";
+import type { Outflow } from "./quotas/outflow.ts";
+import type { Rate } from "./quotas/precedence.ts";
 
 /**
  * A request or a stream of a client that has logged in, in any protocol. All members are own properties that need no

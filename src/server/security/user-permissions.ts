@@ -8,19 +8,19 @@ import {
   principalsOf,
   type RuleLists,
   ruledName,
-} from "../../base/access/access.js";
-import { JWT_PREFIX } from "../../base/access/access-names.js";
-import { hasDenials } from "../../base/access/check-permissions.js";
-import { isShared, withoutShare } from "../../base/access/level-filters.js";
-import { holderOf } from "../../base/access/principals.js";
-import type { Caller } from "../../base/call-context.js";
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { onAbort } from "../../base/on-abort.js";
-import type { IdentityView } from "../../core/cluster/access-info.js";
-import { rulesAt } from "./conditional-rules.js";
-import { allowsName, allowsPartOf, deniesName, deniesPartOf, placeholdersOf } from "./name-rules.js";
-import { WAIVER_HINT } from "./rule-waivers.js";
+} from "../../base/access/access.ts";
+import { JWT_PREFIX } from "../../base/access/access-names.ts";
+import { hasDenials } from "../../base/access/check-permissions.ts";
+import { isShared, withoutShare } from "../../base/access/level-filters.ts";
+import { holderOf } from "../../base/access/principals.ts";
+import type { Caller } from "../../base/call-context.ts";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import type { IdentityView } from "../../core/cluster/access-info.ts";
+import { rulesAt } from "./conditional-rules.ts";
+import { allowsName, allowsPartOf, deniesName, deniesPartOf, placeholdersOf } from "./name-rules.ts";
+import { WAIVER_HINT } from "./rule-waivers.ts";
 
 /** The denials of a source that refuse an operation. A user who may alter a topic could remove its marks. */
 const OF_SOURCES: Readonly<Partial<Record<Operation, readonly Operation[]>>> = {

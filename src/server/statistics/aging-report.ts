@@ -1,4 +1,4 @@
-import type { QueueGroupReport } from "../../core/links/broker-report.js";
+import type { QueueGroupReport } from "../../core/links/broker-report.ts";
 
 /** The share by which an age may be too low. Exact ages would need a new row for every queue in every snapshot. */
 const LAG_SHARE_MAX = 1 / 16;

@@ -1,10 +1,10 @@
-import { QuireError } from "../../base/errors.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import { runSliced } from "../../base/scheduler/sliced.js";
-import type { HeldSchedule } from "../../core/broker/queues/queues-port.js";
-import { earliestOffset } from "../../core/broker/readable-range.js";
-import type { HoldUp } from "../../core/broker/transactions/participant/hold-ups.js";
-import { standsIn } from "../../core/cluster/shown-leader.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
+import { runSliced } from "../../base/scheduler/sliced.ts";
+import type { HeldSchedule } from "../../core/broker/queues/queues-port.ts";
+import { earliestOffset } from "../../core/broker/readable-range.ts";
+import type { HoldUp } from "../../core/broker/transactions/participant/hold-ups.ts";
+import { standsIn } from "../../core/cluster/shown-leader.ts";
 import type {
   BrokerReport,
   LossReport,
@@ -12,15 +12,15 @@ import type {
   PartitionsQuery,
   RowsCursor,
   SecurityReport,
-} from "../../core/links/broker-report.js";
-import type { StuckClient } from "../observe/stuck-clients.js";
-import type { FollowerDelays } from "./follower-delays.js";
-import type { GroupLags, MeasuredLags } from "./group-lags.js";
-import type { Hurry } from "./hurry.js";
-import type { MeasuredQueue, QueueMeter } from "./queue-meter.js";
-import type { ResourceMeter } from "./resource-meter.js";
-import { type MeasuredStore, TierMeter } from "./tier-meter.js";
-import { TopicMeter, type TopicMeterOptions } from "./topic-meter.js";
+} from "../../core/links/broker-report.ts";
+import type { StuckClient } from "../observe/stuck-clients.ts";
+import type { FollowerDelays } from "./follower-delays.ts";
+import type { GroupLags, MeasuredLags } from "./group-lags.ts";
+import type { Hurry } from "./hurry.ts";
+import type { MeasuredQueue, QueueMeter } from "./queue-meter.ts";
+import type { ResourceMeter } from "./resource-meter.ts";
+import { type MeasuredStore, TierMeter } from "./tier-meter.ts";
+import { TopicMeter, type TopicMeterOptions } from "./topic-meter.ts";
 
 export interface BrokerReporterOptions extends TopicMeterOptions {
   readonly lags: GroupLags;

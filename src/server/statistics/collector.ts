@@ -1,16 +1,16 @@
-import { toQuireError } from "../../base/errors.js";
-import type { NodeId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced, scan } from "../../base/scheduler/sliced.js";
-import type { GroupsView } from "../../core/cluster/group-info.js";
-import type { QueueGroupInfo, QueuesView } from "../../core/cluster/queue-info.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import type { BrokerReport } from "../../core/links/broker-report.js";
-import { Placements } from "./placements.js";
-import { QueueStates } from "./queue-states.js";
-import { combine, connectivityIn, type Snapshot } from "./snapshot.js";
-import { TopicStates } from "./topic-states.js";
+import { toQuireError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
+import { runSliced, type Sliced, scan } from "../../base/scheduler/sliced.ts";
+import type { GroupsView } from "../../core/cluster/group-info.ts";
+import type { QueueGroupInfo, QueuesView } from "../../core/cluster/queue-info.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import type { BrokerReport } from "../../core/links/broker-report.ts";
+import { Placements } from "./placements.ts";
+import { QueueStates } from "./queue-states.ts";
+import { combine, connectivityIn, type Snapshot } from "./snapshot.ts";
+import { TopicStates } from "./topic-states.ts";
 
 export interface CollectorOptions {
   readonly view: ClusterView;

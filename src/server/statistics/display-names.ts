@@ -1,10 +1,10 @@
 /** Finds the names under which people see topics and queue groups. */
-import { isCompanion, isCompanionGroup, targetOf } from "../../base/topics/companion-topic.js";
-import { type DisplayName, displayName } from "../../base/topics/display-name.js";
-import { REPLY_RETENTION_MS, REPLY_SUFFIX } from "../../base/topics/reply-topic.js";
-import { SCHEMAS_TOPIC } from "../../base/topics/schemas-topic.js";
-import type { QueueGroupInfo, QueuesView } from "../../core/cluster/queue-info.js";
-import type { ClusterView, TopicInfo } from "../../core/cluster/view.js";
+import { isCompanion, isCompanionGroup, targetOf } from "../../base/topics/companion-topic.ts";
+import { type DisplayName, displayName } from "../../base/topics/display-name.ts";
+import { REPLY_RETENTION_MS, REPLY_SUFFIX } from "../../base/topics/reply-topic.ts";
+import { SCHEMAS_TOPIC } from "../../base/topics/schemas-topic.ts";
+import type { QueueGroupInfo, QueuesView } from "../../core/cluster/queue-info.ts";
+import type { ClusterView, TopicInfo } from "../../core/cluster/view.ts";
 
 /**
  * A protocol's names for its topics and queue groups; undefined for all others. Lists call these functions for every

@@ -1,5 +1,5 @@
-import type { Clock } from "../../base/ports.js";
-import { RecentDurations } from "./recent-durations.js";
+import type { Clock } from "../../base/ports.ts";
+import { RecentDurations } from "./recent-durations.ts";
 
 /** Two such intervals are the last ten seconds. */
 const SAMPLE_MS = 5_000;

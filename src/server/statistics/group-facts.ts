@@ -1,8 +1,8 @@
 /** What statistics need to know about a consumer group, whether it is one of Quire's or one of Kafka's. */
-import type { ReplicaSetId } from "../../base/ids.js";
-import type { GroupInfo } from "../../core/cluster/group-info.js";
-import type { KafkaGroupReport } from "../../core/links/broker-report.js";
-import type { Placement } from "./placements.js";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import type { GroupInfo } from "../../core/cluster/group-info.ts";
+import type { KafkaGroupReport } from "../../core/links/broker-report.ts";
+import type { Placement } from "./placements.ts";
 
 /** A `GroupInfo` has these too. Of a Kafka group, only the owners of stalled partitions are known. */
 export interface GroupFacts extends Pick<GroupInfo, "name" | "begunAfter" | "topics" | "filter" | "protocol"> {

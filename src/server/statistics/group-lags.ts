@@ -1,28 +1,28 @@
-import { type Offset, offset } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import { filterSliced, runSliced, type Sliced, scan } from "../../base/scheduler/sliced.js";
-import { ancestorsOf } from "../../base/topics/growth.js";
-import { isLeftWaiting } from "../../base/topics/partition-wait.js";
-import type { GroupOffset } from "../../core/broker/group-offsets/group-offset-table.js";
-import { GroupOffsetWriter } from "../../core/broker/group-offsets/group-offset-writer.js";
-import { isDeletedGroup } from "../../core/broker/group-offsets/group-owners.js";
-import type { ModuleLeaderships } from "../../core/broker/partition/module-leaderships.js";
-import { summaryOf } from "../../core/broker/partition/parked-summary.js";
+import { type Offset, offset } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
+import { filterSliced, runSliced, type Sliced, scan } from "../../base/scheduler/sliced.ts";
+import { ancestorsOf } from "../../base/topics/growth.ts";
+import { isLeftWaiting } from "../../base/topics/partition-wait.ts";
+import type { GroupOffset } from "../../core/broker/group-offsets/group-offset-table.ts";
+import { GroupOffsetWriter } from "../../core/broker/group-offsets/group-offset-writer.ts";
+import { isDeletedGroup } from "../../core/broker/group-offsets/group-owners.ts";
+import type { ModuleLeaderships } from "../../core/broker/partition/module-leaderships.ts";
+import { summaryOf } from "../../core/broker/partition/parked-summary.ts";
 import {
   abortedOffsets,
   compactedOffset,
   countAbsent,
   earliestOffset,
   readableOffset,
-} from "../../core/broker/readable-range.js";
-import type { GroupInfo, GroupsView } from "../../core/cluster/group-info.js";
-import { standsIn } from "../../core/cluster/shown-leader.js";
-import type { ClusterView, PartitionInfo, TopicInfo } from "../../core/cluster/view.js";
-import type { GroupReport } from "../../core/links/broker-report.js";
-import type { ParkedReplica, ParkedRows, Replica } from "../../core/replica/replica-ports.js";
-import { limitGroupReports } from "./limit-group-reports.js";
-import { NextRecords } from "./next-records.js";
+} from "../../core/broker/readable-range.ts";
+import type { GroupInfo, GroupsView } from "../../core/cluster/group-info.ts";
+import { standsIn } from "../../core/cluster/shown-leader.ts";
+import type { ClusterView, PartitionInfo, TopicInfo } from "../../core/cluster/view.ts";
+import type { GroupReport } from "../../core/links/broker-report.ts";
+import type { ParkedReplica, ParkedRows, Replica } from "../../core/replica/replica-ports.ts";
+import { limitGroupReports } from "./limit-group-reports.ts";
+import { NextRecords } from "./next-records.ts";
 
 export interface GroupLagsOptions {
   readonly replicas: () => Iterable<Replica>;

@@ -1,6 +1,6 @@
-import { type GroupReport, OTHER_TOPICS } from "../../core/links/broker-report.js";
-import { readsWithoutOwners } from "./group-facts.js";
-import type { GroupState, Snapshot } from "./snapshot.js";
+import { type GroupReport, OTHER_TOPICS } from "../../core/links/broker-report.ts";
+import { readsWithoutOwners } from "./group-facts.ts";
+import type { GroupState, Snapshot } from "./snapshot.ts";
 
 export interface StalledAt {
   readonly topic: string;

@@ -1,6 +1,6 @@
-import type { NodeId } from "../../base/ids.js";
-import { MIB } from "../../base/limits.js";
-import type { Snapshot, TopicState } from "./snapshot.js";
+import type { NodeId } from "../../base/ids.ts";
+import { MIB } from "../../base/limits.ts";
+import type { Snapshot, TopicState } from "./snapshot.ts";
 
 /** A smaller difference costs only a few requests to the store. */
 const LACKING_BYTES_MIN = 64 * MIB;

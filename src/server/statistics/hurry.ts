@@ -1,5 +1,5 @@
 /** Raises the share of the statistics in a broker's time while somebody waits for overdue figures. */
-import type { BackgroundLane } from "../../base/scheduler/scheduler.js";
+import type { BackgroundLane } from "../../base/scheduler/scheduler.ts";
 
 /** Gives the lane its highest share until `work` has settled, and returns the outcome of `work`. */
 export type Hurry = <Result>(work: Promise<Result>) => Promise<Result>;

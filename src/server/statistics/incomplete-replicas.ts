@@ -1,7 +1,7 @@
-import type { LogIndex, NodeId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import type { ClusterView, PartitionInfo } from "../../core/cluster/view.js";
-import type { Replica } from "../../core/replica/replica-ports.js";
+import type { LogIndex, NodeId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { ClusterView, PartitionInfo } from "../../core/cluster/view.ts";
+import type { Replica } from "../../core/replica/replica-ports.ts";
 
 /**
  * The time in which a follower must reach the commit index of its leader. Under load, followers always lack the newest

@@ -1,6 +1,6 @@
-import { reportLargestFirst } from "../../base/metrics/report-largest-first.js";
-import type { Clock, ReadSeries } from "../../base/ports.js";
-import type { MeasuredLags } from "./group-lags.js";
+import { reportLargestFirst } from "../../base/metrics/report-largest-first.ts";
+import type { Clock, ReadSeries } from "../../base/ports.ts";
+import type { MeasuredLags } from "./group-lags.ts";
 
 export type Lags = Pick<MeasuredLags, "groups" | "partitions"> & {
   /** Stalled groups that `groups` lacks, because their sums are unknown. */

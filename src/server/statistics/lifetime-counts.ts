@@ -1,4 +1,4 @@
-import type { QueueReport } from "../../core/broker/queues/queues-port.js";
+import type { QueueReport } from "../../core/broker/queues/queues-port.ts";
 
 /** Returns the jobs that a queue group has ever had, and those that are done. Both survive failovers and restarts. */
 export function lifetimeCounts(

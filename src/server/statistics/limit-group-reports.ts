@@ -1,7 +1,7 @@
-import { assert } from "../../base/assert.js";
-import { limits } from "../../base/limits.js";
-import type { Sliced } from "../../base/scheduler/sliced.js";
-import { type GroupReport, OTHER_TOPICS } from "../../core/links/broker-report.js";
+import { assert } from "../../base/assert.ts";
+import { limits } from "../../base/limits.ts";
+import type { Sliced } from "../../base/scheduler/sliced.ts";
+import { type GroupReport, OTHER_TOPICS } from "../../core/links/broker-report.ts";
 
 /** The maximum number of reports on single topics. Each group can have one more report for its other topics. */
 const REPORTS_MAX = 5_000;

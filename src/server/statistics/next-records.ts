@@ -1,4 +1,4 @@
-import type { Offset } from "../../base/ids.js";
+import type { Offset } from "../../base/ids.ts";
 
 /**
  * If the last measurement is not older than this, a record that arrived later needs no read: its time is interpolated.

@@ -1,8 +1,8 @@
-import type { NodeId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import { shownLeader } from "../../core/cluster/shown-leader.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import type { PartitionReport, PartitionsQuery } from "../../core/links/broker-report.js";
+import type { NodeId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import { shownLeader } from "../../core/cluster/shown-leader.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import type { PartitionReport, PartitionsQuery } from "../../core/links/broker-report.ts";
 
 export interface PartitionReportsOptions {
   readonly view: ClusterView;

@@ -1,12 +1,12 @@
-import type { BrokenLink } from "../../base/cluster/broken-links.js";
-import type { NodeId } from "../../base/ids.js";
-import type { Sliced } from "../../base/scheduler/sliced.js";
-import { allTopics } from "../../core/cluster/all-topics.js";
-import { countHosts } from "../../core/cluster/failure-domains.js";
-import { isLost } from "../../core/cluster/lost-broker.js";
-import { finalBrokers } from "../../core/cluster/metadata/partition-move.js";
-import { shownLeader } from "../../core/cluster/shown-leader.js";
-import type { ClusterView, PartitionInfo, TopicInfo } from "../../core/cluster/view.js";
+import type { BrokenLink } from "../../base/cluster/broken-links.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { Sliced } from "../../base/scheduler/sliced.ts";
+import { allTopics } from "../../core/cluster/all-topics.ts";
+import { countHosts } from "../../core/cluster/failure-domains.ts";
+import { isLost } from "../../core/cluster/lost-broker.ts";
+import { finalBrokers } from "../../core/cluster/metadata/partition-move.ts";
+import { shownLeader } from "../../core/cluster/shown-leader.ts";
+import type { ClusterView, PartitionInfo, TopicInfo } from "../../core/cluster/view.ts";
 
 /** Where the partitions of a topic are, and how many of them lack brokers, according to the cluster view. */
 export interface Placement {

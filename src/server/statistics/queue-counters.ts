@@ -1,5 +1,5 @@
-import { noTotals, type Totals } from "../../core/broker/queues/state/group-state.js";
-import type { QueueGroupReport } from "../../core/links/broker-report.js";
+import { noTotals, type Totals } from "../../core/broker/queues/state/group-state.ts";
+import type { QueueGroupReport } from "../../core/links/broker-report.ts";
 
 /** The time between two samples. A rate covers one to two of these intervals, like the traffic of topics. */
 const SAMPLE_MS = 5_000;

@@ -1,16 +1,16 @@
-import type { Clock } from "../../base/ports.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced, scan, visitEach } from "../../base/scheduler/sliced.js";
-import type { LocalQueue } from "../../core/broker/queues/local-queue.js";
-import type { QueueReport } from "../../core/broker/queues/queues-port.js";
-import type { Totals } from "../../core/broker/queues/state/group-state.js";
-import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
-import type { QueueGroupReport } from "../../core/links/broker-report.js";
-import { AgingReport } from "./aging-report.js";
-import { lifetimeCounts } from "./lifetime-counts.js";
-import { type Leadership, QueueCounters } from "./queue-counters.js";
-import { Rotation } from "./rotation.js";
-import type { RowFeed } from "./row-feed.js";
+import type { Clock } from "../../base/ports.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
+import { runSliced, type Sliced, scan, visitEach } from "../../base/scheduler/sliced.ts";
+import type { LocalQueue } from "../../core/broker/queues/local-queue.ts";
+import type { QueueReport } from "../../core/broker/queues/queues-port.ts";
+import type { Totals } from "../../core/broker/queues/state/group-state.ts";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
+import type { QueueGroupReport } from "../../core/links/broker-report.ts";
+import { AgingReport } from "./aging-report.ts";
+import { lifetimeCounts } from "./lifetime-counts.ts";
+import { type Leadership, QueueCounters } from "./queue-counters.ts";
+import { Rotation } from "./rotation.ts";
+import type { RowFeed } from "./row-feed.ts";
 
 /**
  * A report waits this long for the numbers of jobs, because counting may read from the disk. Then it uses the last

@@ -1,7 +1,7 @@
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import { concurrencyOfReports } from "../../core/broker/queues/prefetched-jobs.js";
-import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
-import type { QueueGroupReport } from "../../core/links/broker-report.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { concurrencyOfReports } from "../../core/broker/queues/prefetched-jobs.ts";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
+import type { QueueGroupReport } from "../../core/links/broker-report.ts";
 
 /** A queue group in all partitions whose leaders have reported. */
 export interface QueueProgress

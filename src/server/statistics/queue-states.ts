@@ -1,8 +1,8 @@
-import { type Sliced, scan } from "../../base/scheduler/sliced.js";
-import type { QueueGroupReport } from "../../core/links/broker-report.js";
-import { type QueueProgress, queueProgressOf } from "./queue-progress.js";
-import { RowJoin } from "./row-join.js";
-import type { SnapshotParts } from "./snapshot.js";
+import { type Sliced, scan } from "../../base/scheduler/sliced.ts";
+import type { QueueGroupReport } from "../../core/links/broker-report.ts";
+import { type QueueProgress, queueProgressOf } from "./queue-progress.ts";
+import { RowJoin } from "./row-join.ts";
+import type { SnapshotParts } from "./snapshot.ts";
 
 /** Combines the rows on queue groups. While the groups and placements stay, an unchanged group keeps its progress. */
 export class QueueStates {

@@ -1,7 +1,7 @@
-import type { Clock, EventLoopWatch, ProcessUsage } from "../../base/ports.js";
-import type { ResourceReport } from "../../core/links/broker-report.js";
-import { DiskTrend } from "./disk-trend.js";
-import type { RecentDurations } from "./recent-durations.js";
+import type { Clock, EventLoopWatch, ProcessUsage } from "../../base/ports.ts";
+import type { ResourceReport } from "../../core/links/broker-report.ts";
+import { DiskTrend } from "./disk-trend.ts";
+import type { RecentDurations } from "./recent-durations.ts";
 
 export interface ResourceMeterOptions {
   readonly usage: ProcessUsage | undefined;

@@ -1,4 +1,4 @@
-import type { Clock } from "../../base/ports.js";
+import type { Clock } from "../../base/ports.ts";
 
 /** A list of up to this many items is returned whole at each call. */
 const ITEMS_MAX = 500;

@@ -1,6 +1,6 @@
-import type { Clock, Random } from "../../base/ports.js";
-import type { QueueGroupReport, RowsCursor, RowsPage, TopicReport } from "../../core/links/broker-report.js";
-import { agedReport } from "./aging-report.js";
+import type { Clock, Random } from "../../base/ports.ts";
+import type { QueueGroupReport, RowsCursor, RowsPage, TopicReport } from "../../core/links/broker-report.ts";
+import { agedReport } from "./aging-report.ts";
 
 /** A page of this size is encoded and decoded in a few milliseconds. */
 const PAGE_ROWS_MAX = 500;

@@ -1,4 +1,4 @@
-import { type Sliced, scan } from "../../base/scheduler/sliced.js";
+import { type Sliced, scan } from "../../base/scheduler/sliced.ts";
 
 /** Comparing two references costs nanoseconds. */
 const PLACES_PER_YIELD = 256;

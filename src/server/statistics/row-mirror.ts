@@ -1,15 +1,15 @@
-import { QuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced, scan } from "../../base/scheduler/sliced.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
+import { runSliced, type Sliced, scan } from "../../base/scheduler/sliced.ts";
 import type {
   BrokerReport,
   QueueGroupReport,
   RowsCursor,
   RowsPage,
   TopicReport,
-} from "../../core/links/broker-report.js";
-import { AgingReport } from "./aging-report.js";
+} from "../../core/links/broker-report.ts";
+import { AgingReport } from "./aging-report.ts";
 
 /** Enough for several times the largest cluster. It ends the reading of a feed that grows faster than it is read. */
 const PAGES_MAX = 1_000;

@@ -1,19 +1,19 @@
-import { type Connectivity, connectivityOf, type Links } from "../../base/cluster/broken-links.js";
-import type { DiskHealth } from "../../base/cluster/disk-health.js";
-import type { NodeId } from "../../base/ids.js";
-import type { Sliced } from "../../base/scheduler/sliced.js";
-import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.js";
-import type { TierSizes } from "../../base/topics/tier-sums.js";
-import type { GroupInfo } from "../../core/cluster/group-info.js";
-import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
-import type { BrokerInfo } from "../../core/cluster/view.js";
-import type { BrokerReport, GroupReport, Traffic } from "../../core/links/broker-report.js";
-import { type GroupFacts, groupKeyOf, kafkaGroupFacts } from "./group-facts.js";
-import { progressOf } from "./group-progress.js";
-import type { Placement } from "./placements.js";
-import type { QueueProgress } from "./queue-progress.js";
-import { QueueStates } from "./queue-states.js";
-import { TopicStates } from "./topic-states.js";
+import { type Connectivity, connectivityOf, type Links } from "../../base/cluster/broken-links.ts";
+import type { DiskHealth } from "../../base/cluster/disk-health.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { Sliced } from "../../base/scheduler/sliced.ts";
+import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.ts";
+import type { TierSizes } from "../../base/topics/tier-sums.ts";
+import type { GroupInfo } from "../../core/cluster/group-info.ts";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
+import type { BrokerInfo } from "../../core/cluster/view.ts";
+import type { BrokerReport, GroupReport, Traffic } from "../../core/links/broker-report.ts";
+import { type GroupFacts, groupKeyOf, kafkaGroupFacts } from "./group-facts.ts";
+import { progressOf } from "./group-progress.ts";
+import type { Placement } from "./placements.ts";
+import type { QueueProgress } from "./queue-progress.ts";
+import { QueueStates } from "./queue-states.ts";
+import { TopicStates } from "./topic-states.ts";
 
 /** A broker and its report. */
 export interface BrokerState {

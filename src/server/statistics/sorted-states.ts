@@ -1,13 +1,13 @@
-import { firstIndexWhere } from "../../base/algorithms/first-index-where.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced, visitEach } from "../../base/scheduler/sliced.js";
-import { sortSliced } from "../../base/scheduler/sort-sliced.js";
-import { sortName } from "../../base/topics/display-name.js";
-import type { DisplayNames } from "./display-names.js";
-import { type GroupProgress, progressOf } from "./group-progress.js";
-import type { QueueProgress } from "./queue-progress.js";
-import type { Snapshot, TopicState } from "./snapshot.js";
-import { bytesOfTraffic } from "./traffic.js";
+import { firstIndexWhere } from "../../base/algorithms/first-index-where.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
+import { runSliced, type Sliced, visitEach } from "../../base/scheduler/sliced.ts";
+import { sortSliced } from "../../base/scheduler/sort-sliced.ts";
+import { sortName } from "../../base/topics/display-name.ts";
+import type { DisplayNames } from "./display-names.ts";
+import { type GroupProgress, progressOf } from "./group-progress.ts";
+import type { QueueProgress } from "./queue-progress.ts";
+import type { Snapshot, TopicState } from "./snapshot.ts";
+import { bytesOfTraffic } from "./traffic.ts";
 
 export type TopicOrder = "name" | "traffic" | "size" | "health";
 export type GroupOrder = "name" | "lagTime" | "lagRecords";

@@ -1,18 +1,18 @@
-import type { Clock } from "../../base/ports.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import { runSliced } from "../../base/scheduler/sliced.js";
-import type { PartitionReport, PartitionsQuery } from "../../core/links/broker-report.js";
-import { Collector, type CollectorOptions } from "./collector.js";
-import { DisplayNames, type DisplayNamesOptions } from "./display-names.js";
-import { History } from "./history/history.js";
-import type { Hurry } from "./hurry.js";
-import { PartitionReports, type PartitionReportsOptions } from "./partition-reports.js";
-import { Backlogs, type ExamineBacklog } from "./problems/backlogs.js";
-import type { FindProblems } from "./problems/findings.js";
-import type { Problem } from "./problems/problem.js";
-import { ProblemWatch } from "./problems/problem-watch.js";
-import type { Snapshot } from "./snapshot.js";
-import { SortedStates } from "./sorted-states.js";
+import type { Clock } from "../../base/ports.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
+import { runSliced } from "../../base/scheduler/sliced.ts";
+import type { PartitionReport, PartitionsQuery } from "../../core/links/broker-report.ts";
+import { Collector, type CollectorOptions } from "./collector.ts";
+import { DisplayNames, type DisplayNamesOptions } from "./display-names.ts";
+import { History } from "./history/history.ts";
+import type { Hurry } from "./hurry.ts";
+import { PartitionReports, type PartitionReportsOptions } from "./partition-reports.ts";
+import { Backlogs, type ExamineBacklog } from "./problems/backlogs.ts";
+import type { FindProblems } from "./problems/findings.ts";
+import type { Problem } from "./problems/problem.ts";
+import { ProblemWatch } from "./problems/problem-watch.ts";
+import type { Snapshot } from "./snapshot.ts";
+import { SortedStates } from "./sorted-states.ts";
 
 /** The state of the cluster, with its topics and groups in all orders. */
 export interface ClusterStatistics {

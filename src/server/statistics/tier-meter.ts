@@ -1,10 +1,10 @@
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import type { StoreCounts, TierSizes } from "../../base/topics/tier-sums.js";
-import { storedParts } from "../../core/broker/tiers/state/needs.js";
-import type { TierReport } from "../../core/broker/tiers/tiers-port.js";
-import type { TopicInfo } from "../../core/cluster/view.js";
-import type { DamagedObject, StoreReport } from "../../core/links/broker-report.js";
-import type { Replica } from "../../core/replica/replica-ports.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import type { StoreCounts, TierSizes } from "../../base/topics/tier-sums.ts";
+import { storedParts } from "../../core/broker/tiers/state/needs.ts";
+import type { TierReport } from "../../core/broker/tiers/tiers-port.ts";
+import type { TopicInfo } from "../../core/cluster/view.ts";
+import type { DamagedObject, StoreReport } from "../../core/links/broker-report.ts";
+import type { Replica } from "../../core/replica/replica-ports.ts";
 
 export interface MeasuredStore {
   readonly reportOf: (replica: Replica) => TierReport | undefined;

@@ -1,18 +1,18 @@
-import type { NodeId, ReplicaSetId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import { type Sliced, scan } from "../../base/scheduler/sliced.js";
-import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
-import { sumTiers } from "../../base/topics/tier-sums.js";
-import { standsIn } from "../../core/cluster/shown-leader.js";
-import type { ClusterView, PartitionInfo, TopicInfo } from "../../core/cluster/view.js";
-import type { TopicReport } from "../../core/links/broker-report.js";
-import type { Replica, WatchedReplicas } from "../../core/replica/replica-ports.js";
-import type { IncompleteReplicas } from "./incomplete-replicas.js";
-import { Rotation } from "./rotation.js";
-import type { RowFeed } from "./row-feed.js";
-import type { TierMeter } from "./tier-meter.js";
-import { TrafficSum } from "./traffic.js";
-import type { TrafficRates } from "./traffic-rates.js";
+import type { NodeId, ReplicaSetId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import { type Sliced, scan } from "../../base/scheduler/sliced.ts";
+import { isInternalTopic } from "../../base/topics/coordinator-topic.ts";
+import { sumTiers } from "../../base/topics/tier-sums.ts";
+import { standsIn } from "../../core/cluster/shown-leader.ts";
+import type { ClusterView, PartitionInfo, TopicInfo } from "../../core/cluster/view.ts";
+import type { TopicReport } from "../../core/links/broker-report.ts";
+import type { Replica, WatchedReplicas } from "../../core/replica/replica-ports.ts";
+import type { IncompleteReplicas } from "./incomplete-replicas.ts";
+import { Rotation } from "./rotation.ts";
+import type { RowFeed } from "./row-feed.ts";
+import type { TierMeter } from "./tier-meter.ts";
+import { TrafficSum } from "./traffic.ts";
+import type { TrafficRates } from "./traffic-rates.ts";
 
 /** A changed topic is measured again after this time, because its followers and the deletion of its files lag. */
 const SETTLE_MS = 5_000;

@@ -1,12 +1,12 @@
-import type { NodeId } from "../../base/ids.js";
-import { filterSliced, type Sliced, scan } from "../../base/scheduler/sliced.js";
-import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
-import { sumTiers } from "../../base/topics/tier-sums.js";
-import type { TopicReport, Traffic } from "../../core/links/broker-report.js";
-import type { Placement } from "./placements.js";
-import { RowJoin } from "./row-join.js";
-import type { BrokerState, Snapshot, SnapshotParts, TopicState } from "./snapshot.js";
-import { NO_TRAFFIC, TrafficSum } from "./traffic.js";
+import type { NodeId } from "../../base/ids.ts";
+import { filterSliced, type Sliced, scan } from "../../base/scheduler/sliced.ts";
+import { isInternalTopic } from "../../base/topics/coordinator-topic.ts";
+import { sumTiers } from "../../base/topics/tier-sums.ts";
+import type { TopicReport, Traffic } from "../../core/links/broker-report.ts";
+import type { Placement } from "./placements.ts";
+import { RowJoin } from "./row-join.ts";
+import type { BrokerState, Snapshot, SnapshotParts, TopicState } from "./snapshot.ts";
+import { NO_TRAFFIC, TrafficSum } from "./traffic.ts";
 
 const hasTraffic = ({ recordsIn, recordsOut, bytesIn, bytesOut }: Traffic): boolean =>
   recordsIn + recordsOut + bytesIn + bytesOut > 0;

@@ -1,10 +1,10 @@
-import type { ReplicaSetId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import type { TrafficCounters } from "../../core/broker/partition/partition-traffic.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import type { Traffic } from "../../core/links/broker-report.js";
-import { Rotation } from "./rotation.js";
-import { NO_TRAFFIC } from "./traffic.js";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { TrafficCounters } from "../../core/broker/partition/partition-traffic.ts";
+import type { ClusterView } from "../../core/cluster/view.ts";
+import type { Traffic } from "../../core/links/broker-report.ts";
+import { Rotation } from "./rotation.ts";
+import { NO_TRAFFIC } from "./traffic.ts";
 
 /** The time between two samples. A rate covers one to two of these intervals, which is the last ten seconds. */
 const SAMPLE_MS = 5_000;

@@ -1,4 +1,4 @@
-import type { Traffic } from "../../core/links/broker-report.js";
+import type { Traffic } from "../../core/links/broker-report.ts";
 
 export const NO_TRAFFIC: Traffic = { recordsIn: 0, bytesIn: 0, recordsOut: 0, bytesOut: 0 };
 

@@ -6,19 +6,19 @@
  * as each entry is intact somewhere.
  */
 
-import { countdown, ownCall } from "../../base/call-context.js";
-import { toQuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import type { NodeId, ReplicaSetId } from "../../base/ids.js";
-import { KIB, MIB } from "../../base/limits.js";
-import type { Frame } from "../../base/records/frame.js";
-import { decodeFrames, frameBytes, writeFrame } from "../../base/records/frame-codec.js";
-import type { ParkedRows, Replica } from "../../core/replica/replica-ports.js";
-import type { Log } from "../../core/storage/log.js";
-import type { NoCopy, VerifierHost, WantedEntries } from "../../core/storage/log-verifier.js";
-import { onCluster } from "../routing/needs.js";
-import type { AskBroker } from "../routing/peers/peer-call.js";
-import type { Routing } from "../routing/routing.js";
+import { countdown, ownCall } from "../../base/call-context.ts";
+import { toQuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import type { NodeId, ReplicaSetId } from "../../base/ids.ts";
+import { KIB, MIB } from "../../base/limits.ts";
+import type { Frame } from "../../base/records/frame.ts";
+import { decodeFrames, frameBytes, writeFrame } from "../../base/records/frame-codec.ts";
+import type { ParkedRows, Replica } from "../../core/replica/replica-ports.ts";
+import type { Log } from "../../core/storage/log.ts";
+import type { NoCopy, VerifierHost, WantedEntries } from "../../core/storage/log-verifier.ts";
+import { onCluster } from "../routing/needs.ts";
+import type { AskBroker } from "../routing/peers/peer-call.ts";
+import type { Routing } from "../routing/routing.ts";
 
 const CALL_MS_MAX = 10_000;
 /** The size of the entries in one answer, unless the first entry is larger. */

@@ -1,13 +1,13 @@
-import { InvariantError } from "../../base/assert.js";
-import { toQuireError } from "../../base/errors.js";
-import type { ReplicaSetId } from "../../base/ids.js";
-import { logIndex } from "../../base/ids.js";
-import type { Counter, Logger, Metrics } from "../../base/ports.js";
-import type { Findings, VerifierHost } from "../../core/storage/log-verifier.js";
-import { logKeyOf, type ReplicaStore } from "../../core/storage/replica-store.js";
-import type { EntryCopies, VerifiedReplica, VerifiedReplicas } from "./entry-copies.js";
-import type { VerificationPace } from "./verification-pace.js";
-import { DATABASE, type DamagedPart, type Part } from "./verification-state.js";
+import { InvariantError } from "../../base/assert.ts";
+import { toQuireError } from "../../base/errors.ts";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import { logIndex } from "../../base/ids.ts";
+import type { Counter, Logger, Metrics } from "../../base/ports.ts";
+import type { Findings, VerifierHost } from "../../core/storage/log-verifier.ts";
+import { logKeyOf, type ReplicaStore } from "../../core/storage/replica-store.ts";
+import type { EntryCopies, VerifiedReplica, VerifiedReplicas } from "./entry-copies.ts";
+import type { VerificationPace } from "./verification-pace.ts";
+import { DATABASE, type DamagedPart, type Part } from "./verification-state.ts";
 
 export interface PartVerifierOptions {
   readonly replicas: VerifiedReplicas;

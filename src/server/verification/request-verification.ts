@@ -1,12 +1,12 @@
 /** The request by which any broker asks the others for a verification cycle. */
 
-import type { CallContext } from "../../base/call-context.js";
-import type { RequestedVerification } from "../../base/cluster/verification-status.js";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { features } from "../../base/feature-level.js";
-import { onCluster } from "../routing/needs.js";
-import type { Routing } from "../routing/routing.js";
-import { checkReady } from "../routing/topics.js";
+import type { CallContext } from "../../base/call-context.ts";
+import type { RequestedVerification } from "../../base/cluster/verification-status.ts";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { features } from "../../base/feature-level.ts";
+import { onCluster } from "../routing/needs.ts";
+import type { Routing } from "../routing/routing.ts";
+import { checkReady } from "../routing/topics.ts";
 
 /**
  * Asks the given brokers, or all if the list is empty. A broker that does not answer is part of the result.

@@ -1,12 +1,12 @@
-import { InvariantError } from "../../base/assert.js";
-import type { VerificationCycle, VerificationStatus } from "../../base/cluster/verification-status.js";
-import type { ReplicaSetId } from "../../base/ids.js";
-import type { Clock } from "../../base/ports.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import { pause } from "../../base/waiting.js";
-import type { ReplicaStore } from "../../core/storage/replica-store.js";
-import { PartVerifier, type PartVerifierOptions } from "./part-verifier.js";
-import { VerificationPace } from "./verification-pace.js";
+import { InvariantError } from "../../base/assert.ts";
+import type { VerificationCycle, VerificationStatus } from "../../base/cluster/verification-status.ts";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
+import { pause } from "../../base/waiting.ts";
+import type { ReplicaStore } from "../../core/storage/replica-store.ts";
+import { PartVerifier, type PartVerifierOptions } from "./part-verifier.ts";
+import { VerificationPace } from "./verification-pace.ts";
 import {
   DATABASE,
   type DamagedPart,
@@ -16,7 +16,7 @@ import {
   type Part,
   type Schedule,
   type VerificationState,
-} from "./verification-state.js";
+} from "./verification-state.ts";
 
 export interface VerificationJobOptions extends PartVerifierOptions {
   readonly store: Pick<ReplicaStore, "verify" | "replicas" | "get" | "put">;

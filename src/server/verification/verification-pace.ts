@@ -1,7 +1,7 @@
-import { KIB } from "../../base/limits.js";
-import type { Clock } from "../../base/ports.js";
-import type { Lane } from "../../base/scheduler/scheduler.js";
-import { pause } from "../../base/waiting.js";
+import { KIB } from "../../base/limits.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { Lane } from "../../base/scheduler/scheduler.ts";
+import { pause } from "../../base/waiting.ts";
 
 /** A small read costs the disk about as much as one of this size. */
 const READ_BYTES_MIN = 32 * KIB;

@@ -1,7 +1,7 @@
 /** The saved state of a broker's verification, and the pure functions that derive its schedule. */
-import type { VerificationCycle } from "../../base/cluster/verification-status.js";
-import type { ReplicaSetId } from "../../base/ids.js";
-import type { Damage } from "../../core/storage/log-verifier.js";
+import type { VerificationCycle } from "../../base/cluster/verification-status.ts";
+import type { ReplicaSetId } from "../../base/ids.ts";
+import type { Damage } from "../../core/storage/log-verifier.ts";
 
 const HOUR_MS = 3_600_000;
 

@@ -1,5 +1,5 @@
-import { crashFolder, type Entry, Folder } from "./folder.js";
-import { type Below, Inode, type Layer } from "./inode.js";
+import { crashFolder, type Entry, Folder } from "./folder.ts";
+import { type Below, Inode, type Layer } from "./inode.ts";
 
 /** A fault of a simulated disk: a call fails with this code, a write after `writtenBytes`. */
 export interface Fault {

@@ -1,5 +1,5 @@
-import type { Below } from "./inode.js";
-import { Inode } from "./inode.js";
+import type { Below } from "./inode.ts";
+import { Inode } from "./inode.ts";
 
 export type Entry = Inode | Folder;
 

@@ -1,8 +1,8 @@
 import { crc32 } from "node:zlib";
-import { zeroedBuffer } from "../../base/own-buffer.js";
-import type { FileSystemSpace, Files, OpenFile, OpenMode } from "../../core/storage/files.js";
-import { type DiskImage, type Fault, failure } from "./disk-image.js";
-import type { Below, Inode } from "./inode.js";
+import { zeroedBuffer } from "../../base/own-buffer.ts";
+import type { FileSystemSpace, Files, OpenFile, OpenMode } from "../../core/storage/files.ts";
+import { type DiskImage, type Fault, failure } from "./disk-image.ts";
+import type { Below, Inode } from "./inode.ts";
 
 export type Operation =
   | "open"

@@ -1,5 +1,5 @@
-import { zeroedBuffer } from "../../base/own-buffer.js";
-import { PagedBytes } from "./paged-bytes.js";
+import { zeroedBuffer } from "../../base/own-buffer.ts";
+import { PagedBytes } from "./paged-bytes.ts";
 
 /** The changes that one sync writes. */
 export interface Layer {

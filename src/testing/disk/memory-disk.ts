@@ -1,11 +1,11 @@
-import { MIB } from "../../base/limits.js";
-import type { Database, Databases } from "../../core/storage/database/database.js";
-import { openStoreIn } from "../../core/storage/database/level-store.js";
-import type { Files } from "../../core/storage/files.js";
-import type { OpenStore } from "../../core/storage/replica-store.js";
-import type { SimProcess } from "../kernel/sim-process.js";
-import { DiskImage } from "./disk-image.js";
-import { type Call, type Done, ImageFiles } from "./image-files.js";
+import { MIB } from "../../base/limits.ts";
+import type { Database, Databases } from "../../core/storage/database/database.ts";
+import { openStoreIn } from "../../core/storage/database/level-store.ts";
+import type { Files } from "../../core/storage/files.ts";
+import type { OpenStore } from "../../core/storage/replica-store.ts";
+import type { SimProcess } from "../kernel/sim-process.ts";
+import { DiskImage } from "./disk-image.ts";
+import { type Call, type Done, ImageFiles } from "./image-files.ts";
 
 const CAPACITY_BYTES = 1024 * MIB;
 

@@ -1,4 +1,4 @@
-import { zeroedBuffer } from "../../base/own-buffer.js";
+import { zeroedBuffer } from "../../base/own-buffer.ts";
 
 const PAGE_BYTES = 64 * 1024;
 const FIRST_BYTES = 512;

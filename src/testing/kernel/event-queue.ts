@@ -1,4 +1,4 @@
-import type { Timer } from "../../base/ports.js";
+import type { Timer } from "../../base/ports.ts";
 
 /**
  * The receiver of events. It decides what becomes of them: a dead process ignores its events, a paused one handles them

@@ -1,5 +1,5 @@
-import { hashText } from "./hash.js";
-import { RingBuffer } from "./ring-buffer.js";
+import { hashText } from "./hash.ts";
+import { RingBuffer } from "./ring-buffer.ts";
 
 export interface EventTraceOptions {
   /** How many of the last lines are kept for a report; 0 by default, which is fastest. */

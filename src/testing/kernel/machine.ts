@@ -1,5 +1,5 @@
-import { SimProcess } from "./sim-process.js";
-import type { Timeline } from "./timeline.js";
+import { SimProcess } from "./sim-process.ts";
+import type { Timeline } from "./timeline.ts";
 
 /** The time of day at the start of every run, by an exact clock: 14 November 2023. */
 export const EPOCH_MS = 1_700_000_000_000;

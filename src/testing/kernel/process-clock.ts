@@ -1,6 +1,6 @@
-import type { Clock, Timer } from "../../base/ports.js";
-import type { RandomStream } from "./random-stream.js";
-import type { SimProcess } from "./sim-process.js";
+import type { Clock, Timer } from "../../base/ports.ts";
+import type { RandomStream } from "./random-stream.ts";
+import type { SimProcess } from "./sim-process.ts";
 
 /** Node's longest delay. A longer one fires after 1 ms. */
 const DELAY_MS_MAX = 2 ** 31 - 1;

@@ -1,6 +1,6 @@
-import { assert } from "../../base/assert.js";
-import type { Random } from "../../base/ports.js";
-import { hashText, mixBits } from "./hash.js";
+import { assert } from "../../base/assert.ts";
+import type { Random } from "../../base/ports.ts";
+import { hashText, mixBits } from "./hash.ts";
 
 const RANGE = 2 ** 32;
 

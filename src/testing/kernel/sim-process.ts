@@ -1,9 +1,9 @@
-import type { Clock, Random } from "../../base/ports.js";
-import type { Actor } from "./event-queue.js";
-import type { Machine } from "./machine.js";
-import { ProcessClock } from "./process-clock.js";
-import type { RandomStream } from "./random-stream.js";
-import type { Timeline } from "./timeline.js";
+import type { Clock, Random } from "../../base/ports.ts";
+import type { Actor } from "./event-queue.ts";
+import type { Machine } from "./machine.ts";
+import { ProcessClock } from "./process-clock.ts";
+import type { RandomStream } from "./random-stream.ts";
+import type { Timeline } from "./timeline.ts";
 
 /** `power`: its whole machine lost power. */
 export type DeathCause = "kill" | "power";

@@ -1,8 +1,8 @@
-import { assert } from "../../base/assert.js";
-import type { Timer } from "../../base/ports.js";
-import { type Actor, EventQueue } from "./event-queue.js";
-import { EventTrace, type EventTraceOptions } from "./event-trace.js";
-import { RandomStream } from "./random-stream.js";
+import { assert } from "../../base/assert.ts";
+import type { Timer } from "../../base/ports.ts";
+import { type Actor, EventQueue } from "./event-queue.ts";
+import { EventTrace, type EventTraceOptions } from "./event-trace.ts";
+import { RandomStream } from "./random-stream.ts";
 
 export interface TimelineOptions {
   /** An integer of at least 0 that determines the whole run. */

@@ -1,13 +1,13 @@
 import { EventEmitter } from "node:events";
 import { Metadata, status as StatusCode, type StatusObject } from "@grpc/grpc-js";
-import type { Timer } from "../../base/ports.js";
-import type { SimProcess } from "../kernel/sim-process.js";
-import type { Endpoint, EndReason, StreamEnd } from "./endpoint.js";
-import { copyOf, describe, errorOf, statusOf } from "./grpc-status.js";
-import { HEADERS_BYTES, type StreamFrame } from "./http2-frames.js";
-import { Incoming } from "./incoming.js";
-import { nextTick } from "./next-tick.js";
-import { Outgoing } from "./outgoing.js";
+import type { Timer } from "../../base/ports.ts";
+import type { SimProcess } from "../kernel/sim-process.ts";
+import type { Endpoint, EndReason, StreamEnd } from "./endpoint.ts";
+import { copyOf, describe, errorOf, statusOf } from "./grpc-status.ts";
+import { HEADERS_BYTES, type StreamFrame } from "./http2-frames.ts";
+import { Incoming } from "./incoming.ts";
+import { nextTick } from "./next-tick.ts";
+import { Outgoing } from "./outgoing.ts";
 
 const LOST: Readonly<Record<EndReason, () => StatusObject>> = {
   dropped: () => statusOf(StatusCode.UNAVAILABLE, "Connection dropped"),

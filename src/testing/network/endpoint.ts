@@ -1,8 +1,8 @@
-import { assert } from "../../base/assert.js";
-import type { SimProcess } from "../kernel/sim-process.js";
-import { FRAME_BYTES, type Frame, type StreamFrame } from "./http2-frames.js";
-import type { Link, NetworkContext } from "./link.js";
-import { Pipe, type PipeEnd } from "./pipe.js";
+import { assert } from "../../base/assert.ts";
+import type { SimProcess } from "../kernel/sim-process.ts";
+import { FRAME_BYTES, type Frame, type StreamFrame } from "./http2-frames.ts";
+import type { Link, NetworkContext } from "./link.ts";
+import { Pipe, type PipeEnd } from "./pipe.ts";
 
 /**
  * Why a connection ended. `dropped`: this side closed it. `reset`: it broke. `destroyed`: the server shut down at once.

@@ -1,5 +1,5 @@
-import type { SimProcess } from "../kernel/sim-process.js";
-import { nextTick } from "./next-tick.js";
+import type { SimProcess } from "../kernel/sim-process.ts";
+import { nextTick } from "./next-tick.ts";
 
 interface Arrived {
   readonly bytes: Buffer;

@@ -1,6 +1,6 @@
-import type { Actor } from "../kernel/event-queue.js";
-import type { RandomStream } from "../kernel/random-stream.js";
-import type { Timeline } from "../kernel/timeline.js";
+import type { Actor } from "../kernel/event-queue.ts";
+import type { RandomStream } from "../kernel/random-stream.ts";
+import type { Timeline } from "../kernel/timeline.ts";
 
 export interface Range {
   readonly min: number;

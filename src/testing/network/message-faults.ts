@@ -1,9 +1,9 @@
-import { decodePeerMessage } from "../../core/links/peer-message-codec.js";
-import { peerService } from "../../core/links/peer-service.js";
-import type { SimProcess } from "../kernel/sim-process.js";
-import type { ClientCall } from "./client-call.js";
-import type { NetworkContext } from "./link.js";
-import { type ServerCall, StreamServerCall } from "./server-call.js";
+import { decodePeerMessage } from "../../core/links/peer-message-codec.ts";
+import { peerService } from "../../core/links/peer-service.ts";
+import type { SimProcess } from "../kernel/sim-process.ts";
+import type { ClientCall } from "./client-call.ts";
+import type { NetworkContext } from "./link.ts";
+import { type ServerCall, StreamServerCall } from "./server-call.ts";
 
 /** The number of messages in a thousand that each fault affects. */
 export interface MessageRates {

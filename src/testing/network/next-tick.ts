@@ -1,4 +1,4 @@
-import type { SimProcess } from "../kernel/sim-process.js";
+import type { SimProcess } from "../kernel/sim-process.ts";
 
 /**
  * Runs the callback where grpc-js uses `process.nextTick`: later in the same event, unless the simulated process has

@@ -1,5 +1,5 @@
-import type { SimProcess } from "../kernel/sim-process.js";
-import { nextTick } from "./next-tick.js";
+import type { SimProcess } from "../kernel/sim-process.ts";
+import { nextTick } from "./next-tick.ts";
 
 /** The number of waiting messages at which `write` returns false, as in a Node stream of objects. */
 const HIGH_WATER_MARK = 16;

@@ -1,8 +1,8 @@
 import { crc32 } from "node:zlib";
-import type { Actor } from "../kernel/event-queue.js";
-import type { SimProcess } from "../kernel/sim-process.js";
-import type { Frame } from "./http2-frames.js";
-import type { Link, NetworkContext, Stalled } from "./link.js";
+import type { Actor } from "../kernel/event-queue.ts";
+import type { SimProcess } from "../kernel/sim-process.ts";
+import type { Frame } from "./http2-frames.ts";
+import type { Link, NetworkContext, Stalled } from "./link.ts";
 
 /** The receiving end of a pipe. `gone`: its machine lost power and answers nothing. */
 export interface PipeEnd {

@@ -1,14 +1,14 @@
 import { EventEmitter } from "node:events";
 import { type Metadata, type MethodDefinition, status as StatusCode, type StatusObject } from "@grpc/grpc-js";
-import type { Timer } from "../../base/ports.js";
-import { MalformedRequest } from "../../wire/method.js";
-import { toStatusObject } from "../../wire/status.js";
-import type { Endpoint, EndReason, HeadersFrame, StreamEnd } from "./endpoint.js";
-import { copyOf, okStatus, statusOf, statusOfError } from "./grpc-status.js";
-import { HEADERS_BYTES, type StreamFrame } from "./http2-frames.js";
-import { Incoming } from "./incoming.js";
-import { nextTick } from "./next-tick.js";
-import { Outgoing } from "./outgoing.js";
+import type { Timer } from "../../base/ports.ts";
+import { MalformedRequest } from "../../wire/method.ts";
+import { toStatusObject } from "../../wire/status.ts";
+import type { Endpoint, EndReason, HeadersFrame, StreamEnd } from "./endpoint.ts";
+import { copyOf, okStatus, statusOf, statusOfError } from "./grpc-status.ts";
+import { HEADERS_BYTES, type StreamFrame } from "./http2-frames.ts";
+import { Incoming } from "./incoming.ts";
+import { nextTick } from "./next-tick.ts";
+import { Outgoing } from "./outgoing.ts";
 
 export type Method = MethodDefinition<unknown, unknown>;
 /** A handler of a method. Only unary methods have a callback. */

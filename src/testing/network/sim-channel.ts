@@ -1,12 +1,12 @@
 import { type ChannelOptions, type Metadata, status as StatusCode } from "@grpc/grpc-js";
-import { QuireError } from "../../base/errors.js";
-import type { Timer } from "../../base/ports.js";
-import type { RandomStream } from "../kernel/random-stream.js";
-import type { SimProcess } from "../kernel/sim-process.js";
-import { type CallChannel, type ClientCall, noMetadata, StreamClientCall, UnaryClientCall } from "./client-call.js";
-import type { Endpoint, EndpointOwner } from "./endpoint.js";
-import { type errorOf, statusOf } from "./grpc-status.js";
-import { nextTick } from "./next-tick.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Timer } from "../../base/ports.ts";
+import type { RandomStream } from "../kernel/random-stream.ts";
+import type { SimProcess } from "../kernel/sim-process.ts";
+import { type CallChannel, type ClientCall, noMetadata, StreamClientCall, UnaryClientCall } from "./client-call.ts";
+import type { Endpoint, EndpointOwner } from "./endpoint.ts";
+import { type errorOf, statusOf } from "./grpc-status.ts";
+import { nextTick } from "./next-tick.ts";
 
 /** The network as channels use it. */
 export interface ChannelNetwork {

@@ -1,5 +1,5 @@
-import type { Link, NetworkContext } from "./link.js";
-import { type MessageFaults, type MessageRates, noMessageFaults } from "./message-faults.js";
+import type { Link, NetworkContext } from "./link.ts";
+import { type MessageFaults, type MessageRates, noMessageFaults } from "./message-faults.ts";
 
 /** The network as its faults use it. */
 export interface FaultyNetwork {

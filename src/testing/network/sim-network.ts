@@ -1,23 +1,23 @@
 import type { ChannelOptions } from "@grpc/grpc-js";
-import { hostOf } from "../../base/address.js";
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import type { BrokerPorts } from "../../node/broker-ports.js";
-import type { ByteSocket, ListeningPort, ListenOptions } from "../../server/listener/socket-port.js";
-import { PLAINTEXT } from "../../wire/tls/connection-security.js";
-import type { Channel } from "../../wire/transport.js";
-import type { RandomStream } from "../kernel/random-stream.js";
-import type { SimProcess } from "../kernel/sim-process.js";
-import type { Timeline } from "../kernel/timeline.js";
-import type { ClientCall } from "./client-call.js";
-import { Endpoint, type EndpointOwner } from "./endpoint.js";
-import { Link, NetworkContext, type NetworkOptions } from "./link.js";
-import { MessageFaults } from "./message-faults.js";
-import type { ServerCall } from "./server-call.js";
-import { type ChannelNetwork, SimChannel } from "./sim-channel.js";
-import { SimNetworkFaults } from "./sim-network-faults.js";
-import { type Acceptor, type ServerNetwork, SimServer } from "./sim-server.js";
-import { SimSocket, SOCKET_OWNER, type SocketNetwork } from "./sim-socket.js";
+import { hostOf } from "../../base/address.ts";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import type { BrokerPorts } from "../../node/broker-ports.ts";
+import type { ByteSocket, ListeningPort, ListenOptions } from "../../server/listener/socket-port.ts";
+import { PLAINTEXT } from "../../wire/tls/connection-security.ts";
+import type { Channel } from "../../wire/transport.ts";
+import type { RandomStream } from "../kernel/random-stream.ts";
+import type { SimProcess } from "../kernel/sim-process.ts";
+import type { Timeline } from "../kernel/timeline.ts";
+import type { ClientCall } from "./client-call.ts";
+import { Endpoint, type EndpointOwner } from "./endpoint.ts";
+import { Link, NetworkContext, type NetworkOptions } from "./link.ts";
+import { MessageFaults } from "./message-faults.ts";
+import type { ServerCall } from "./server-call.ts";
+import { type ChannelNetwork, SimChannel } from "./sim-channel.ts";
+import { SimNetworkFaults } from "./sim-network-faults.ts";
+import { type Acceptor, type ServerNetwork, SimServer } from "./sim-server.ts";
+import { SimSocket, SOCKET_OWNER, type SocketNetwork } from "./sim-socket.ts";
 
 export const defaultNetwork: NetworkOptions = {
   latencyMs: { min: 0.1, max: 0.6 },

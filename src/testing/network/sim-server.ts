@@ -1,14 +1,14 @@
 import type { ChannelOptions, ServerCredentials, ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
 import { status as StatusCode } from "@grpc/grpc-js";
-import type { QuireError } from "../../base/errors.js";
-import { toStatusObject } from "../../wire/status.js";
-import type { RpcServer, ServerConnection } from "../../wire/transport.js";
-import type { SimProcess } from "../kernel/sim-process.js";
-import type { Endpoint, EndpointOwner, HeadersFrame } from "./endpoint.js";
-import { describe, statusOf } from "./grpc-status.js";
-import { HEADERS_BYTES } from "./http2-frames.js";
-import { nextTick } from "./next-tick.js";
-import { type Handler, type Method, type ServerCall, StreamServerCall, UnaryServerCall } from "./server-call.js";
+import type { QuireError } from "../../base/errors.ts";
+import { toStatusObject } from "../../wire/status.ts";
+import type { RpcServer, ServerConnection } from "../../wire/transport.ts";
+import type { SimProcess } from "../kernel/sim-process.ts";
+import type { Endpoint, EndpointOwner, HeadersFrame } from "./endpoint.ts";
+import { describe, statusOf } from "./grpc-status.ts";
+import { HEADERS_BYTES } from "./http2-frames.ts";
+import { nextTick } from "./next-tick.ts";
+import { type Handler, type Method, type ServerCall, StreamServerCall, UnaryServerCall } from "./server-call.ts";
 
 /** A server that listens at an address. */
 export interface Acceptor extends EndpointOwner {

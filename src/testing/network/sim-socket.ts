@@ -1,10 +1,10 @@
 import { Duplex } from "node:stream";
-import { KIB } from "../../base/limits.js";
-import type { ByteSocket } from "../../server/listener/socket-port.js";
-import type { SimProcess } from "../kernel/sim-process.js";
-import type { Endpoint, EndpointOwner, StreamEnd } from "./endpoint.js";
-import type { StreamFrame } from "./http2-frames.js";
-import type { ChannelNetwork } from "./sim-channel.js";
+import { KIB } from "../../base/limits.ts";
+import type { ByteSocket } from "../../server/listener/socket-port.ts";
+import type { SimProcess } from "../kernel/sim-process.ts";
+import type { Endpoint, EndpointOwner, StreamEnd } from "./endpoint.ts";
+import type { StreamFrame } from "./http2-frames.ts";
+import type { ChannelNetwork } from "./sim-channel.ts";
 
 export type SocketNetwork = Pick<ChannelNetwork, "windowBytes" | "random" | "connect">;
 

@@ -1,10 +1,10 @@
 /** Keeps the copies of ancestors and descendants consistent, because compaction removes records across their fence. */
 
-import { ancestorsOf, descendantsOf } from "../../base/topics/growth.js";
-import type { Quire, TopicDescription } from "../../client/index.js";
-import type { CapturedTopic } from "./capture.js";
-import { type Chains, chainName } from "./manifest.js";
-import type { PartitionCopy } from "./partition-copy.js";
+import { ancestorsOf, descendantsOf } from "../../base/topics/growth.ts";
+import type { Quire, TopicDescription } from "../../client/index.ts";
+import type { CapturedTopic } from "./capture.ts";
+import { type Chains, chainName } from "./manifest.ts";
+import type { PartitionCopy } from "./partition-copy.ts";
 
 /** Returns the copies in groups, with each descendant in an earlier group than its ancestors. */
 export function descendantsFirst(topics: readonly CapturedTopic[], copies: readonly PartitionCopy[][]) {

@@ -1,9 +1,9 @@
 /** The engine of `quire restore --attach`. The controller reads the store, so this needs no access to it. */
-import { QuireError } from "../../base/errors.js";
-import type { AttachRequest, AttachResult, StoreContents } from "../../base/topics/stored-topics.js";
-import type { Quire } from "../../client/index.js";
-import { namePatterns } from "./name-patterns.js";
-import type { RestoreChoices } from "./restore-plan.js";
+import { QuireError } from "../../base/errors.ts";
+import type { AttachRequest, AttachResult, StoreContents } from "../../base/topics/stored-topics.ts";
+import type { Quire } from "../../client/index.ts";
+import { namePatterns } from "./name-patterns.ts";
+import type { RestoreChoices } from "./restore-plan.ts";
 
 /** Topics are chosen and renamed by name or by id. */
 export interface AttachChoices

@@ -2,18 +2,18 @@
  * The interface through which a protocol adds its state to a backup. The engine itself captures records, offsets and
  * jobs.
  */
-import type { Feature } from "../../base/feature-level.js";
-import type { BackupCalls } from "../../client/backup/backup-calls.js";
-import type { Quire } from "../../client/index.js";
-import type { NamedRoute } from "../state-kinds/authored-routes.js";
-import type { StateKind } from "../state-kinds/state-kind.js";
-import type { CapturedTopic } from "./capture.js";
-import type { Destination } from "./destination.js";
-import { halfFilesOf, type Manifest, type SavedFile } from "./manifest.js";
-import type { CopyRun } from "./partition-copy.js";
-import type { AuthorsPlan } from "./plan-authors.js";
-import type { PlannedTopic, RestoreChoices } from "./restore-plan.js";
-import type { RestorePoint } from "./restore-point.js";
+import type { Feature } from "../../base/feature-level.ts";
+import type { BackupCalls } from "../../client/backup/backup-calls.ts";
+import type { Quire } from "../../client/index.ts";
+import type { NamedRoute } from "../state-kinds/authored-routes.ts";
+import type { StateKind } from "../state-kinds/state-kind.ts";
+import type { CapturedTopic } from "./capture.ts";
+import type { Destination } from "./destination.ts";
+import { halfFilesOf, type Manifest, type SavedFile } from "./manifest.ts";
+import type { CopyRun } from "./partition-copy.ts";
+import type { AuthorsPlan } from "./plan-authors.ts";
+import type { PlannedTopic, RestoreChoices } from "./restore-plan.ts";
+import type { RestorePoint } from "./restore-point.ts";
 
 export interface BackupPart {
   readonly field: PartField;

@@ -1,8 +1,8 @@
-import type { BackupCalls, BackupPartition, CapturedPartition } from "../../client/backup/backup-calls.js";
-import { forEachLimited } from "./for-each-limited.js";
-import { chainName, type DetailsFile, detailsKey } from "./manifest.js";
-import type { CopyRun } from "./partition-copy.js";
-import { saveFile } from "./save-file.js";
+import type { BackupCalls, BackupPartition, CapturedPartition } from "../../client/backup/backup-calls.ts";
+import { forEachLimited } from "./for-each-limited.ts";
+import { chainName, type DetailsFile, detailsKey } from "./manifest.ts";
+import type { CopyRun } from "./partition-copy.ts";
+import { saveFile } from "./save-file.ts";
 
 const PARTITIONS_AT_ONCE = 32;
 

@@ -3,26 +3,26 @@
  * steps. Commits pause meanwhile, because offsets and jobs have no history from which an earlier cut could be computed.
  */
 
-import { authorshipIn } from "../../base/access/authors.js";
-import { QuireError } from "../../base/errors.js";
-import { backupLimits } from "../../base/limits.js";
-import type { Clock } from "../../base/ports.js";
-import { flowLimits } from "../../base/queues/flow-link.js";
-import { systemClock } from "../../base/system-ports.js";
-import { growthInProgress } from "../../base/topics/growth.js";
-import { pause } from "../../base/waiting.js";
+import { authorshipIn } from "../../base/access/authors.ts";
+import { QuireError } from "../../base/errors.ts";
+import { backupLimits } from "../../base/limits.ts";
+import type { Clock } from "../../base/ports.ts";
+import { flowLimits } from "../../base/queues/flow-link.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { growthInProgress } from "../../base/topics/growth.ts";
+import { pause } from "../../base/waiting.ts";
 import type {
   BackupCalls,
   BackupPartition,
   CapturedPartition,
   FinishedJobs,
   RawQueue,
-} from "../../client/backup/backup-calls.js";
-import type { TopicDescription } from "../../client/index.js";
-import type { DetailsCapture } from "./capture-details.js";
-import { forEachLimited } from "./for-each-limited.js";
-import { captureKafkaOffsets, type KafkaOffsets } from "./kafka-offsets.js";
-import { chainName, type DetailsFile, type GroupOffset, type QueueBackup } from "./manifest.js";
+} from "../../client/backup/backup-calls.ts";
+import type { TopicDescription } from "../../client/index.ts";
+import type { DetailsCapture } from "./capture-details.ts";
+import { forEachLimited } from "./for-each-limited.ts";
+import { captureKafkaOffsets, type KafkaOffsets } from "./kafka-offsets.ts";
+import { chainName, type DetailsFile, type GroupOffset, type QueueBackup } from "./manifest.ts";
 
 export interface CapturedTopic {
   readonly description: TopicDescription;

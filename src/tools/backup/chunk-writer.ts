@@ -1,11 +1,11 @@
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import { linkedTopics } from "../../base/queues/flow-link.js";
-import { batchEnd } from "../../base/records/copied-batch.js";
-import { encodeChunk, type StoredBatch } from "../../client/backup/chunk-codec.js";
-import { jobsOf, usesJobFeatures } from "../../core/broker/formats/copied-jobs.js";
-import type { Store } from "../../core/object-store/store.js";
-import { sha256 } from "./document.js";
-import { type Chunk, chunkKey } from "./manifest.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { linkedTopics } from "../../base/queues/flow-link.ts";
+import { batchEnd } from "../../base/records/copied-batch.ts";
+import { encodeChunk, type StoredBatch } from "../../client/backup/chunk-codec.ts";
+import { jobsOf, usesJobFeatures } from "../../core/broker/formats/copied-jobs.ts";
+import type { Store } from "../../core/object-store/store.ts";
+import { sha256 } from "./document.ts";
+import { type Chunk, chunkKey } from "./manifest.ts";
 
 /** Collects the batches of one partition, and writes them as chunks. */
 export class ChunkWriter {

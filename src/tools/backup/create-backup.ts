@@ -1,22 +1,22 @@
 /** Makes a backup: captures the cluster, copies the records that the destination lacks, and writes the manifest. */
 
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { MIB } from "../../base/limits.js";
-import type { Clock } from "../../base/ports.js";
-import { systemClock } from "../../base/system-ports.js";
-import type { BackupCalls, RawSchedule } from "../../client/backup/backup-calls.js";
-import type { Quire } from "../../client/index.js";
-import { leftOutOfBackup } from "../state-kinds/left-out.js";
-import type { WithStateKinds } from "../state-kinds/state-kind.js";
-import { descendantsFirst, forgetOutlived, markOvertaken } from "./across-fences.js";
-import { type BackupPart, type CapturedPart, type PartRun, partsOf } from "./backup-part.js";
-import { type Capture, capture } from "./capture.js";
-import { DetailsCapture } from "./capture-details.js";
-import { type Destination, faultOf } from "./destination.js";
-import { forEachLimited } from "./for-each-limited.js";
-import { cutFlowWarnings, savedTopic } from "./job-features.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { MIB } from "../../base/limits.ts";
+import type { Clock } from "../../base/ports.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import type { BackupCalls, RawSchedule } from "../../client/backup/backup-calls.ts";
+import type { Quire } from "../../client/index.ts";
+import { leftOutOfBackup } from "../state-kinds/left-out.ts";
+import type { WithStateKinds } from "../state-kinds/state-kind.ts";
+import { descendantsFirst, forgetOutlived, markOvertaken } from "./across-fences.ts";
+import { type BackupPart, type CapturedPart, type PartRun, partsOf } from "./backup-part.ts";
+import { type Capture, capture } from "./capture.ts";
+import { DetailsCapture } from "./capture-details.ts";
+import { type Destination, faultOf } from "./destination.ts";
+import { forEachLimited } from "./for-each-limited.ts";
+import { cutFlowWarnings, savedTopic } from "./job-features.ts";
 import {
   type AccessBackup,
   type Chains,
@@ -27,12 +27,12 @@ import {
   type ScheduleBackup,
   type TopicBackup,
   timeOf,
-} from "./manifest.js";
-import { namePatterns } from "./name-patterns.js";
-import { type CopyRun, PartitionCopy } from "./partition-copy.js";
-import { shareGroupsOf } from "./share-groups-of.js";
-import { UnfinishedJobs } from "./unfinished-jobs.js";
-import { type BackupPorts, type CheckLock, withLock } from "./with-lock.js";
+} from "./manifest.ts";
+import { namePatterns } from "./name-patterns.ts";
+import { type CopyRun, PartitionCopy } from "./partition-copy.ts";
+import { shareGroupsOf } from "./share-groups-of.ts";
+import { UnfinishedJobs } from "./unfinished-jobs.ts";
+import { type BackupPorts, type CheckLock, withLock } from "./with-lock.ts";
 
 export interface BackupOptions extends WithStateKinds {
   /** Names, in which `*` matches any text. Empty for all topics, with users, rules and quotas. */

@@ -1,9 +1,9 @@
-import { QuireError } from "../../base/errors.js";
-import { isStoreFailure } from "../../base/store-failures.js";
-import { decodeChunk, type StoredBatch } from "../../client/backup/chunk-codec.js";
-import type { Store } from "../../core/object-store/store.js";
-import { decodeDocument, encodeDocument, sha256 } from "./document.js";
-import { hasJobFeatures, savedTopic } from "./job-features.js";
+import { QuireError } from "../../base/errors.ts";
+import { isStoreFailure } from "../../base/store-failures.ts";
+import { decodeChunk, type StoredBatch } from "../../client/backup/chunk-codec.ts";
+import type { Store } from "../../core/object-store/store.ts";
+import { decodeDocument, encodeDocument, sha256 } from "./document.ts";
+import { hasJobFeatures, savedTopic } from "./job-features.ts";
 import {
   type Chain,
   type Chains,
@@ -13,9 +13,9 @@ import {
   type Manifest,
   type SavedFile,
   timeOf,
-} from "./manifest.js";
-import { savedRoutes } from "./plan-authors.js";
-import { accessNeedsLevel10 } from "./restore-access.js";
+} from "./manifest.ts";
+import { savedRoutes } from "./plan-authors.ts";
+import { accessNeedsLevel10 } from "./restore-access.ts";
 
 const OWNER = "cluster.jsonl";
 const UNFINISHED = "backups/unfinished.jsonl";

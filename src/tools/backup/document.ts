@@ -3,7 +3,7 @@
  * content.
  */
 import { createHash } from "node:crypto";
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 
 const FORMAT = 1;
 /**

@@ -1,7 +1,7 @@
 /** Finds the jobs and settings of feature level 9 in a backup, and decides where restored flows lead. */
-import { cutFlowsText, prefixedTopic, type RenameTopic } from "../../base/queues/flow-link.js";
-import { changesKeeping, hasTenantLimits } from "../../base/queues/queue-settings.js";
-import { type Chunk, chunksOf, type DetailsFile, type TopicBackup } from "./manifest.js";
+import { cutFlowsText, prefixedTopic, type RenameTopic } from "../../base/queues/flow-link.ts";
+import { changesKeeping, hasTenantLimits } from "../../base/queues/queue-settings.ts";
+import { type Chunk, chunksOf, type DetailsFile, type TopicBackup } from "./manifest.ts";
 
 interface SavedTopic extends Pick<TopicBackup, "name" | "queues" | "schedules"> {
   readonly partitions: readonly {

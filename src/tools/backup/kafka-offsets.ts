@@ -5,13 +5,13 @@
  * The capture uses the calls of `quire group`. A coordinator answers them without confirming its leadership, so offsets
  * may be stale, which repeats records but skips none.
  */
-import { QuireError } from "../../base/errors.js";
-import { printable } from "../../base/text/fit-text.js";
-import type { BackupCalls, KafkaPosition } from "../../client/backup/backup-calls.js";
-import type { TopicDescription } from "../../client/index.js";
-import { forEachLimited } from "./for-each-limited.js";
-import { chainName, type GroupOffset } from "./manifest.js";
-import type { TopicPoint } from "./restore-point.js";
+import { QuireError } from "../../base/errors.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import type { BackupCalls, KafkaPosition } from "../../client/backup/backup-calls.ts";
+import type { TopicDescription } from "../../client/index.ts";
+import { forEachLimited } from "./for-each-limited.ts";
+import { chainName, type GroupOffset } from "./manifest.ts";
+import type { TopicPoint } from "./restore-point.ts";
 
 export interface KafkaOffsets {
   /** By the `chainName` of their partition. */

@@ -1,9 +1,9 @@
 /** The content of a manifest, in format 1. docs/reference/backup.md describes it for users. */
 
-import type { AccessRule, Quota } from "../../base/access/access.js";
-import type { Range } from "../../base/records/copied-batch.js";
-import type { FinishedJobs, RawQueue, RawSchedule, ShareGroupConfigs } from "../../client/backup/backup-calls.js";
-import type { TopicDescription } from "../../client/index.js";
+import type { AccessRule, Quota } from "../../base/access/access.ts";
+import type { Range } from "../../base/records/copied-batch.ts";
+import type { FinishedJobs, RawQueue, RawSchedule, ShareGroupConfigs } from "../../client/backup/backup-calls.ts";
+import type { TopicDescription } from "../../client/index.ts";
 
 export interface SavedFile {
   readonly sha256: string;

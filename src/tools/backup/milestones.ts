@@ -2,9 +2,9 @@
  * Notes in the restored topics which parts of a restore are complete. A repetition leaves them out, and so undoes
  * nothing that was changed since.
  */
-import { QuireError } from "../../base/errors.js";
-import type { Quire } from "../../client/index.js";
-import { forEachLimited } from "./for-each-limited.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Quire } from "../../client/index.ts";
+import { forEachLimited } from "./for-each-limited.ts";
 
 /** The first partition of each topic stores these texts among its origins. */
 export const Milestone = {

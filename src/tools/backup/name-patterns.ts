@@ -1,6 +1,6 @@
-import { matcher } from "../../base/algorithms/matcher.js";
-import { QuireError } from "../../base/errors.js";
-import { targetOf } from "../../base/topics/companion-topic.js";
+import { matcher } from "../../base/algorithms/matcher.ts";
+import { QuireError } from "../../base/errors.ts";
+import { targetOf } from "../../base/topics/companion-topic.ts";
 
 export interface NamePatterns {
   /** Without patterns, every name matches. A companion topic matches if its target does. */

@@ -1,23 +1,23 @@
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import type { Clock } from "../../base/ports.js";
-import { batchEnd, type Range } from "../../base/records/copied-batch.js";
-import { formatCount } from "../../base/text/format.js";
-import { partitionTitle } from "../../base/topics/display-name.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import type { Clock } from "../../base/ports.ts";
+import { batchEnd, type Range } from "../../base/records/copied-batch.ts";
+import { formatCount } from "../../base/text/format.ts";
+import { partitionTitle } from "../../base/topics/display-name.ts";
 import type {
   BackupCalls,
   BackupPartition,
   CapturedPartition,
   ExportedPage,
-} from "../../client/backup/backup-calls.js";
-import type { TopicDescription } from "../../client/index.js";
-import type { Store } from "../../core/object-store/store.js";
-import { forgetAncestors } from "./across-fences.js";
-import { ChunkWriter } from "./chunk-writer.js";
-import { type Chain, type Chains, type Chunk, chainName, chunkKey, type PartitionBackup } from "./manifest.js";
-import type { UnfinishedJobs } from "./unfinished-jobs.js";
-import { mayLackTombstone, usableChain } from "./usable-chain.js";
+} from "../../client/backup/backup-calls.ts";
+import type { TopicDescription } from "../../client/index.ts";
+import type { Store } from "../../core/object-store/store.ts";
+import { forgetAncestors } from "./across-fences.ts";
+import { ChunkWriter } from "./chunk-writer.ts";
+import { type Chain, type Chains, type Chunk, chainName, chunkKey, type PartitionBackup } from "./manifest.ts";
+import type { UnfinishedJobs } from "./unfinished-jobs.ts";
+import { mayLackTombstone, usableChain } from "./usable-chain.ts";
 
 /** What all partitions of a backup share. */
 export interface CopyRun {

@@ -2,12 +2,12 @@
  * Fits the backup of a topic to the records that `quire restore --attach` has brought from the object store. Either may
  * be the newer one.
  */
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import { QuireError } from "../../base/errors.js";
-import type { FinishedJobs } from "../../client/backup/backup-calls.js";
-import type { Quire, TopicDescription } from "../../client/index.js";
-import type { PartitionPoint, RestorePoint, TopicPoint } from "./restore-point.js";
-import { savedTitle } from "./saved-title.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { FinishedJobs } from "../../client/backup/backup-calls.ts";
+import type { Quire, TopicDescription } from "../../client/index.ts";
+import type { PartitionPoint, RestorePoint, TopicPoint } from "./restore-point.ts";
+import { savedTitle } from "./saved-title.ts";
 
 interface AttachedPartitionPlan {
   /** The offset after the attached records. */

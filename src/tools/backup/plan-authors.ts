@@ -1,17 +1,17 @@
 /** Decides which routes of a restore get their authors again. The others become routes of the user who restores. */
 
-import { allows, principalsOf } from "../../base/access/access.js";
-import type { Authorship, WithAuthorship } from "../../base/access/authors.js";
-import { features, supports } from "../../base/feature-level.js";
-import type { Quire } from "../../client/index.js";
+import { allows, principalsOf } from "../../base/access/access.ts";
+import type { Authorship, WithAuthorship } from "../../base/access/authors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import type { Quire } from "../../client/index.ts";
 import {
   deadLetterRoutes,
   liftedSuspensions,
   type NamedRoute,
   namedRoutes,
   scheduleRoutes,
-} from "../state-kinds/authored-routes.js";
-import type { TopicBackup } from "./manifest.js";
+} from "../state-kinds/authored-routes.ts";
+import type { TopicBackup } from "./manifest.ts";
 
 export interface AuthorsPlan {
   /** The objects of the backup, by identity. */

@@ -1,9 +1,9 @@
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import { StoreFailures, StoreFull } from "../../base/store-failures.js";
-import type { Destination } from "./destination.js";
-import { forEachLimited } from "./for-each-limited.js";
-import { chunkKey, filesOf, timeOf } from "./manifest.js";
-import { type CheckLock, refuseOthers, withLock } from "./with-lock.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { StoreFailures, StoreFull } from "../../base/store-failures.ts";
+import type { Destination } from "./destination.ts";
+import { forEachLimited } from "./for-each-limited.ts";
+import { chunkKey, filesOf, timeOf } from "./manifest.ts";
+import { type CheckLock, refuseOthers, withLock } from "./with-lock.ts";
 
 /** A backup stays if it is one of the newest `count`, which is at least 1, or if it was made after `afterMs`. */
 export interface Keep {

@@ -1,8 +1,8 @@
-import { batchEnd, type Range } from "../../base/records/copied-batch.js";
-import type { FinishedJobs } from "../../client/backup/backup-calls.js";
-import type { Destination } from "./destination.js";
-import { chunkKey } from "./manifest.js";
-import type { PartitionPoint } from "./restore-point.js";
+import { batchEnd, type Range } from "../../base/records/copied-batch.ts";
+import type { FinishedJobs } from "../../client/backup/backup-calls.ts";
+import type { Destination } from "./destination.ts";
+import { chunkKey } from "./manifest.ts";
+import type { PartitionPoint } from "./restore-point.ts";
 
 /**
  * Leaves out the dead letters whose records the backup lacks, for example because compaction had replaced them. Such a

@@ -1,13 +1,13 @@
-import { principalsOf } from "../../base/access/access.js";
-import { isWideName } from "../../base/access/access-names.js";
-import type { Authorship } from "../../base/access/authors.js";
-import { holderOf } from "../../base/access/principals.js";
-import { checkRuleNamesAtLevel } from "../../base/access/rule-names.js";
-import { QuireError } from "../../base/errors.js";
-import { features } from "../../base/feature-level.js";
-import type { Security } from "../../client/index.js";
-import { forEachLimited } from "./for-each-limited.js";
-import type { AccessBackup } from "./manifest.js";
+import { principalsOf } from "../../base/access/access.ts";
+import { isWideName } from "../../base/access/access-names.ts";
+import type { Authorship } from "../../base/access/authors.ts";
+import { holderOf } from "../../base/access/principals.ts";
+import { checkRuleNamesAtLevel } from "../../base/access/rule-names.ts";
+import { QuireError } from "../../base/errors.ts";
+import { features } from "../../base/feature-level.ts";
+import type { Security } from "../../client/index.ts";
+import { forEachLimited } from "./for-each-limited.ts";
+import type { AccessBackup } from "./manifest.ts";
 
 const RULES_AT_ONCE = 100;
 const USERS_AT_ONCE = 16;

@@ -1,12 +1,12 @@
-import type { RenameTopic } from "../../base/queues/flow-link.js";
-import { batchEnd } from "../../base/records/copied-batch.js";
-import type { StoredBatch } from "../../client/backup/chunk-codec.js";
-import type { CopyWriter } from "../../client/copy/copy-writer.js";
-import { withRenamedLinks } from "../../core/broker/formats/copied-jobs.js";
-import type { Destination } from "./destination.js";
-import { chunkKey } from "./manifest.js";
-import { chunksFrom } from "./restore-plan.js";
-import { belongsTo, type PartitionPoint, type RestorePoint } from "./restore-point.js";
+import type { RenameTopic } from "../../base/queues/flow-link.ts";
+import { batchEnd } from "../../base/records/copied-batch.ts";
+import type { StoredBatch } from "../../client/backup/chunk-codec.ts";
+import type { CopyWriter } from "../../client/copy/copy-writer.ts";
+import { withRenamedLinks } from "../../core/broker/formats/copied-jobs.ts";
+import type { Destination } from "./destination.ts";
+import { chunkKey } from "./manifest.ts";
+import { chunksFrom } from "./restore-plan.ts";
+import { belongsTo, type PartitionPoint, type RestorePoint } from "./restore-point.ts";
 
 export interface RestoreRun {
   readonly destination: Destination;

@@ -1,35 +1,35 @@
 /** Decides what a restore does, and finds what would stop it, without changing anything. */
 
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import { QuireError } from "../../base/errors.js";
-import { type Feature, features, supports } from "../../base/feature-level.js";
-import { checkTopicName } from "../../base/names.js";
-import { settingsForCopy } from "../../base/queues/copy-settings.js";
-import { RESTORE_ORIGIN_PREFIX } from "../../base/records/copied-batch.js";
-import { featureRefusal, requireFeature } from "../../base/refusals.js";
-import { isCompanion } from "../../base/topics/companion-topic.js";
-import { isTieringRefused, withActiveTiering, withoutTiering } from "../../base/topics/tiering.js";
-import type { CreateTopicOptions, Quire, TopicDescription } from "../../client/index.js";
-import type { WithStateKinds } from "../state-kinds/state-kind.js";
-import { missingParts, type PartField, type PlannedPart, partsOf } from "./backup-part.js";
-import type { Destination } from "./destination.js";
-import { sha256 } from "./document.js";
-import { forEachLimited } from "./for-each-limited.js";
-import { cutFlowWarnings, hasFeaturesInGroups, hasFeaturesInRecords } from "./job-features.js";
-import { kafkaGroupsOf, kafkaGroupText } from "./kafka-offsets.js";
-import { type AccessBackup, chainName, chunkKey, detailsFilesOf, detailsKey, type SavedFile } from "./manifest.js";
-import { Milestone } from "./milestones.js";
-import { namePatterns } from "./name-patterns.js";
-import { type AttachedPlan, planAttached, refuseAttached, unattachedWarnings } from "./plan-attached.js";
-import { type AuthorsPlan, planAuthors, savedRoutes } from "./plan-authors.js";
-import { accessNeedsLevel10 } from "./restore-access.js";
-import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.js";
-import { checkFenceLevel, checkPrepared, fenceWarnings, restoreSteps } from "./restore-steps.js";
-import { foundTitle, savedGroupTitle, savedTitle } from "./saved-title.js";
-import { shareGroupsOf } from "./share-groups-of.js";
-import { levelWarnings, topicAtLevel } from "./topic-at-level.js";
-import { withCompanions } from "./with-companions.js";
-import { withoutGroups } from "./without-groups.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { QuireError } from "../../base/errors.ts";
+import { type Feature, features, supports } from "../../base/feature-level.ts";
+import { checkTopicName } from "../../base/names.ts";
+import { settingsForCopy } from "../../base/queues/copy-settings.ts";
+import { RESTORE_ORIGIN_PREFIX } from "../../base/records/copied-batch.ts";
+import { featureRefusal, requireFeature } from "../../base/refusals.ts";
+import { isCompanion } from "../../base/topics/companion-topic.ts";
+import { isTieringRefused, withActiveTiering, withoutTiering } from "../../base/topics/tiering.ts";
+import type { CreateTopicOptions, Quire, TopicDescription } from "../../client/index.ts";
+import type { WithStateKinds } from "../state-kinds/state-kind.ts";
+import { missingParts, type PartField, type PlannedPart, partsOf } from "./backup-part.ts";
+import type { Destination } from "./destination.ts";
+import { sha256 } from "./document.ts";
+import { forEachLimited } from "./for-each-limited.ts";
+import { cutFlowWarnings, hasFeaturesInGroups, hasFeaturesInRecords } from "./job-features.ts";
+import { kafkaGroupsOf, kafkaGroupText } from "./kafka-offsets.ts";
+import { type AccessBackup, chainName, chunkKey, detailsFilesOf, detailsKey, type SavedFile } from "./manifest.ts";
+import { Milestone } from "./milestones.ts";
+import { namePatterns } from "./name-patterns.ts";
+import { type AttachedPlan, planAttached, refuseAttached, unattachedWarnings } from "./plan-attached.ts";
+import { type AuthorsPlan, planAuthors, savedRoutes } from "./plan-authors.ts";
+import { accessNeedsLevel10 } from "./restore-access.ts";
+import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.ts";
+import { checkFenceLevel, checkPrepared, fenceWarnings, restoreSteps } from "./restore-steps.ts";
+import { foundTitle, savedGroupTitle, savedTitle } from "./saved-title.ts";
+import { shareGroupsOf } from "./share-groups-of.ts";
+import { levelWarnings, topicAtLevel } from "./topic-at-level.ts";
+import { withCompanions } from "./with-companions.ts";
+import { withoutGroups } from "./without-groups.ts";
 
 export interface RestoreChoices extends WithStateKinds {
   /** Names in the backup, in which `*` matches any text. Empty for all topics. */

@@ -1,9 +1,9 @@
 /** Chooses the state that a restore brings back: that of one backup, or that at a time between two. */
 
-import type { Range } from "../../base/records/copied-batch.js";
-import { fencesWithin } from "../../base/topics/growth-steps.js";
-import type { StoredBatch } from "../../client/backup/chunk-codec.js";
-import type { Destination } from "./destination.js";
+import type { Range } from "../../base/records/copied-batch.ts";
+import { fencesWithin } from "../../base/topics/growth-steps.ts";
+import type { StoredBatch } from "../../client/backup/chunk-codec.ts";
+import type { Destination } from "./destination.ts";
 import {
   type AccessBackup,
   type Chunk,
@@ -14,7 +14,7 @@ import {
   type PartitionBackup,
   type TopicBackup,
   timeOf,
-} from "./manifest.js";
+} from "./manifest.ts";
 
 export interface PointChunk extends Chunk {
   /** If set, the batches from this offset on come from later chunks. */

@@ -1,17 +1,17 @@
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { featureRefusal } from "../../base/refusals.js";
-import { plural } from "../../base/text/format.js";
-import { compactionOf } from "../../base/topics/cleanup.js";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { featureRefusal } from "../../base/refusals.ts";
+import { plural } from "../../base/text/format.ts";
+import { compactionOf } from "../../base/topics/cleanup.ts";
 import {
   COMPACTED_WITHOUT_FENCES,
   type GrowthStep,
   growthSteps,
   lacksFences,
   WITHOUT_FENCES,
-} from "../../base/topics/growth-steps.js";
-import type { TopicDescription } from "../../client/index.js";
-import type { TopicPoint } from "./restore-point.js";
+} from "../../base/topics/growth-steps.ts";
+import type { TopicDescription } from "../../client/index.ts";
+import type { TopicPoint } from "./restore-point.ts";
 
 /** Returns the steps in which a restored topic gets its partitions. */
 export const restoreSteps = ({ partitions, growths }: TopicPoint): [GrowthStep, ...GrowthStep[]] =>

@@ -3,28 +3,28 @@
  * README.md explains the order.
  */
 
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import type { RenameTopic } from "../../base/queues/flow-link.js";
-import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.js";
-import type { GrowthStep } from "../../base/topics/growth-steps.js";
-import type { BackupCalls, RawQueue, RawSchedule } from "../../client/backup/backup-calls.js";
-import type { CopyWriter } from "../../client/copy/copy-writer.js";
-import type { Quire, TopicDescription } from "../../client/index.js";
-import type { RestoreStage } from "./backup-part.js";
-import type { Destination } from "./destination.js";
-import { forEachLimited } from "./for-each-limited.js";
-import { linkNames } from "./job-features.js";
-import { restoreKafkaOffsets } from "./kafka-offsets.js";
-import { chainName, detailsKey, type QueueBackup } from "./manifest.js";
-import { addMilestone, Milestone } from "./milestones.js";
-import { keptAuthors } from "./plan-authors.js";
-import { restorableJobs } from "./restorable-jobs.js";
-import { restoreAccess, restoreAccessOfAuthors } from "./restore-access.js";
-import { type RestoreRun, restorePartition } from "./restore-partition.js";
-import { consumerGroupsOf, type PlannedTopic, type RestorePlan } from "./restore-plan.js";
-import { restoreSteps } from "./restore-steps.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import type { RenameTopic } from "../../base/queues/flow-link.ts";
+import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.ts";
+import type { GrowthStep } from "../../base/topics/growth-steps.ts";
+import type { BackupCalls, RawQueue, RawSchedule } from "../../client/backup/backup-calls.ts";
+import type { CopyWriter } from "../../client/copy/copy-writer.ts";
+import type { Quire, TopicDescription } from "../../client/index.ts";
+import type { RestoreStage } from "./backup-part.ts";
+import type { Destination } from "./destination.ts";
+import { forEachLimited } from "./for-each-limited.ts";
+import { linkNames } from "./job-features.ts";
+import { restoreKafkaOffsets } from "./kafka-offsets.ts";
+import { chainName, detailsKey, type QueueBackup } from "./manifest.ts";
+import { addMilestone, Milestone } from "./milestones.ts";
+import { keptAuthors } from "./plan-authors.ts";
+import { restorableJobs } from "./restorable-jobs.ts";
+import { restoreAccess, restoreAccessOfAuthors } from "./restore-access.ts";
+import { type RestoreRun, restorePartition } from "./restore-partition.ts";
+import { consumerGroupsOf, type PlannedTopic, type RestorePlan } from "./restore-plan.ts";
+import { restoreSteps } from "./restore-steps.ts";
 
 export interface RestoreOptions {
   readonly signal: AbortSignal;

@@ -1,6 +1,6 @@
-import { sha256 } from "./document.js";
-import type { SavedFile } from "./manifest.js";
-import type { CopyRun } from "./partition-copy.js";
+import { sha256 } from "./document.ts";
+import type { SavedFile } from "./manifest.ts";
+import type { CopyRun } from "./partition-copy.ts";
 
 /** Writes a file that is named after its content, unless the destination has it. */
 export async function saveFile(run: CopyRun, keyOf: (file: SavedFile) => string, content: Buffer): Promise<SavedFile> {

@@ -1,7 +1,7 @@
 /** Names the topics of a backup in messages. */
-import { scopedTitle } from "../../base/topics/display-name.js";
-import type { TopicDescription } from "../../client/index.js";
-import type { TopicBackup } from "./manifest.js";
+import { scopedTitle } from "../../base/topics/display-name.ts";
+import type { TopicDescription } from "../../client/index.ts";
+import type { TopicBackup } from "./manifest.ts";
 
 type Saved = Pick<TopicBackup, "name" | "amqpQueues">;
 

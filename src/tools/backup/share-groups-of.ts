@@ -1,5 +1,5 @@
-import type { ShareGroupConfigs } from "../../client/backup/backup-calls.js";
-import type { TopicBackup } from "./manifest.js";
+import type { ShareGroupConfigs } from "../../client/backup/backup-calls.ts";
+import type { TopicBackup } from "./manifest.ts";
 
 /**
  * Returns the share groups that read any of the topics. Their configurations belong to a name, which they share with

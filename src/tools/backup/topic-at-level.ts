@@ -1,8 +1,8 @@
-import { features, supports } from "../../base/feature-level.js";
-import { namedThings } from "../../base/text/named-things.js";
-import { detailsFilesOf } from "./manifest.js";
-import type { TopicPoint } from "./restore-point.js";
-import { ownerTitle } from "./saved-title.js";
+import { features, supports } from "../../base/feature-level.ts";
+import { namedThings } from "../../base/text/named-things.ts";
+import { detailsFilesOf } from "./manifest.ts";
+import type { TopicPoint } from "./restore-point.ts";
+import { ownerTitle } from "./saved-title.ts";
 
 /** Leaves out the state that an older cluster cannot store, and without which no record or job is lost. */
 export function topicAtLevel(topic: TopicPoint, featureLevel: number): TopicPoint {

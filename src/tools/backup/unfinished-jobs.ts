@@ -1,5 +1,5 @@
-import type { Range } from "../../base/records/copied-batch.js";
-import type { QueueBackup } from "./manifest.js";
+import type { Range } from "../../base/records/copied-batch.ts";
+import type { QueueBackup } from "./manifest.ts";
 
 /**
  * The jobs of one partition that a capture has as unfinished or as dead letters in at least one queue group. A backup

@@ -1,10 +1,10 @@
 /** Decides which chunks of an earlier backup a new one keeps. */
 
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import { KIB, MIB } from "../../base/limits.js";
-import { compactionOf } from "../../base/topics/cleanup.js";
-import type { TopicDescription } from "../../client/index.js";
-import type { Chain, Chunk } from "./manifest.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { KIB, MIB } from "../../base/limits.ts";
+import { compactionOf } from "../../base/topics/cleanup.ts";
+import type { TopicDescription } from "../../client/index.ts";
+import type { Chain, Chunk } from "./manifest.ts";
 
 /**
  * A last chunk below this size is read again with the new records. Frequent backups would otherwise leave many tiny

@@ -1,9 +1,9 @@
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import { QuireError } from "../../base/errors.js";
-import { StoreFailures } from "../../base/store-failures.js";
-import { type Destination, damageOf } from "./destination.js";
-import { forEachLimited } from "./for-each-limited.js";
-import { filesOf } from "./manifest.js";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { QuireError } from "../../base/errors.ts";
+import { StoreFailures } from "../../base/store-failures.ts";
+import { type Destination, damageOf } from "./destination.ts";
+import { forEachLimited } from "./for-each-limited.ts";
+import { filesOf } from "./manifest.ts";
 
 export interface Verified {
   readonly id: string;

@@ -1,5 +1,5 @@
-import { companionOf } from "../../base/topics/companion-topic.js";
-import type { RestorePoint } from "./restore-point.js";
+import { companionOf } from "../../base/topics/companion-topic.ts";
+import type { RestorePoint } from "./restore-point.ts";
 
 /** Adds the saved companions of renamed topics, because only its name links a companion to its target. */
 export function withCompanions(renames: ReadonlyMap<string, string>, { topics }: RestorePoint): Map<string, string> {

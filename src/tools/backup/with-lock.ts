@@ -4,11 +4,11 @@
  */
 import fs from "node:fs";
 import os from "node:os";
-import { QuireError } from "../../base/errors.js";
-import type { Clock, Random } from "../../base/ports.js";
-import { systemClock, systemRandom } from "../../base/system-ports.js";
-import type { Store, StoredFile } from "../../core/object-store/store.js";
-import { forEachLimited } from "./for-each-limited.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock, Random } from "../../base/ports.ts";
+import { systemClock, systemRandom } from "../../base/system-ports.ts";
+import type { Store, StoredFile } from "../../core/object-store/store.ts";
+import { forEachLimited } from "./for-each-limited.ts";
 
 const RENEW_MS = 20_000;
 /** Others ignore a lock that was not renewed for this time. Its holder gives up after half of it. */

@@ -1,4 +1,4 @@
-import type { TopicPoint } from "./restore-point.js";
+import type { TopicPoint } from "./restore-point.ts";
 
 export const withoutGroups = (topic: TopicPoint): TopicPoint => ({
   ...topic,

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 
 /**
  * The beginning of the names of all folders that `createBenchFolder` creates. It contains the host name, because the

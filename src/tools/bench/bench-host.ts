@@ -1,4 +1,4 @@
-import type { ClusterConnection } from "./workers/worker-messages.js";
+import type { ClusterConnection } from "./workers/worker-messages.ts";
 
 /** The port through which a benchmark reaches its user, and the user's cluster. */
 export interface BenchHost {

@@ -1,15 +1,15 @@
-import { QuireError } from "../../base/errors.js";
-import { machineMonotonicMs } from "../../base/system-ports.js";
-import type { CreateTopicOptions } from "../../client/index.js";
-import type { BrokerProcess } from "../local-cluster/broker-process.js";
-import { folderBytes, inMegabytes } from "./bench-folder.js";
-import { Load } from "./load.js";
-import type { Measured } from "./result.js";
-import { catchUpSpeed, type FollowerSize } from "./statistics.js";
-import type { Timing } from "./steady-load.js";
-import type { Testbed } from "./testbed.js";
-import { measurePhase, watchForSamples, watchLoad } from "./watch-load.js";
-import type { ProduceJob } from "./workers/worker-messages.js";
+import { QuireError } from "../../base/errors.ts";
+import { machineMonotonicMs } from "../../base/system-ports.ts";
+import type { CreateTopicOptions } from "../../client/index.ts";
+import type { BrokerProcess } from "../local-cluster/broker-process.ts";
+import { folderBytes, inMegabytes } from "./bench-folder.ts";
+import { Load } from "./load.ts";
+import type { Measured } from "./result.ts";
+import { catchUpSpeed, type FollowerSize } from "./statistics.ts";
+import type { Timing } from "./steady-load.ts";
+import type { Testbed } from "./testbed.ts";
+import { measurePhase, watchForSamples, watchLoad } from "./watch-load.ts";
+import type { ProduceJob } from "./workers/worker-messages.ts";
 
 interface CatchUpPlan {
   readonly topic: CreateTopicOptions;

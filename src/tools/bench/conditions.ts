@@ -1,6 +1,6 @@
 import { statfsSync } from "node:fs";
 import os from "node:os";
-import { systemClock } from "../../base/system-ports.js";
+import { systemClock } from "../../base/system-ports.ts";
 
 /** The machine and software on which a benchmark ran. Without this information, its figures mean little. */
 export interface Conditions {

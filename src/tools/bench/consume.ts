@@ -1,13 +1,13 @@
 import { writeFileSync } from "node:fs";
-import { QuireError } from "../../base/errors.js";
-import { machineMonotonicMs } from "../../base/system-ports.js";
-import type { CreateTopicOptions } from "../../client/index.js";
-import { Load } from "./load.js";
-import type { Measured, NamedPhase } from "./result.js";
-import { fillTopic, type Timing } from "./steady-load.js";
-import type { Testbed } from "./testbed.js";
-import { measurePhase, showDuring, watchForSamples, watchLoad } from "./watch-load.js";
-import type { ConsumeJob, ProduceJob } from "./workers/worker-messages.js";
+import { QuireError } from "../../base/errors.ts";
+import { machineMonotonicMs } from "../../base/system-ports.ts";
+import type { CreateTopicOptions } from "../../client/index.ts";
+import { Load } from "./load.ts";
+import type { Measured, NamedPhase } from "./result.ts";
+import { fillTopic, type Timing } from "./steady-load.ts";
+import type { Testbed } from "./testbed.ts";
+import { measurePhase, showDuring, watchForSamples, watchLoad } from "./watch-load.ts";
+import type { ConsumeJob, ProduceJob } from "./workers/worker-messages.ts";
 
 interface ConsumePlan {
   readonly topic: CreateTopicOptions;

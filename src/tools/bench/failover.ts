@@ -1,11 +1,11 @@
-import type { CreateTopicOptions } from "../../client/index.js";
-import { Load, NO_RECORDS, type Totals } from "./load.js";
-import type { Measured, NamedPhase } from "./result.js";
-import { median } from "./statistics.js";
-import type { Timing } from "./steady-load.js";
-import type { Testbed } from "./testbed.js";
-import { measurePhase, showDuring, watchForSamples, watchLoad } from "./watch-load.js";
-import type { ProduceJob } from "./workers/worker-messages.js";
+import type { CreateTopicOptions } from "../../client/index.ts";
+import { Load, NO_RECORDS, type Totals } from "./load.ts";
+import type { Measured, NamedPhase } from "./result.ts";
+import { median } from "./statistics.ts";
+import type { Timing } from "./steady-load.ts";
+import type { Testbed } from "./testbed.ts";
+import { measurePhase, showDuring, watchForSamples, watchLoad } from "./watch-load.ts";
+import type { ProduceJob } from "./workers/worker-messages.ts";
 
 interface FailoverPlan {
   readonly topic: CreateTopicOptions;

@@ -1,9 +1,9 @@
-import { machineMonotonicMs } from "../../base/system-ports.js";
-import type { ProbeFigures } from "./probes/probe-messages.js";
-import { Latencies, type LatencySummary, per, type Rate, rateBetween } from "./statistics.js";
-import type { Testbed } from "./testbed.js";
-import { LoadWorker } from "./workers/load-worker.js";
-import type { Job, WorkerReport } from "./workers/worker-messages.js";
+import { machineMonotonicMs } from "../../base/system-ports.ts";
+import type { ProbeFigures } from "./probes/probe-messages.ts";
+import { Latencies, type LatencySummary, per, type Rate, rateBetween } from "./statistics.ts";
+import type { Testbed } from "./testbed.ts";
+import { LoadWorker } from "./workers/load-worker.ts";
+import type { Job, WorkerReport } from "./workers/worker-messages.ts";
 
 /** Figures of one process. A ratio is undefined if its divisor is 0. */
 export interface ProcessFigures {

@@ -1,14 +1,14 @@
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import { plural } from "../../base/text/format.js";
-import type { CreateTopicOptions } from "../../client/index.js";
-import { Load, NO_RECORDS } from "./load.js";
-import type { Measured, NamedPhase } from "./result.js";
-import { per } from "./statistics.js";
-import { measureSteadyLoad, type Timing } from "./steady-load.js";
-import type { Testbed } from "./testbed.js";
-import { measurePhase, pause, showDuring } from "./watch-load.js";
-import type { ProduceJob } from "./workers/worker-messages.js";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { plural } from "../../base/text/format.ts";
+import type { CreateTopicOptions } from "../../client/index.ts";
+import { Load, NO_RECORDS } from "./load.ts";
+import type { Measured, NamedPhase } from "./result.ts";
+import { per } from "./statistics.ts";
+import { measureSteadyLoad, type Timing } from "./steady-load.ts";
+import type { Testbed } from "./testbed.ts";
+import { measurePhase, pause, showDuring } from "./watch-load.ts";
+import type { ProduceJob } from "./workers/worker-messages.ts";
 
 interface PartitionsPlan {
   readonly topic: CreateTopicOptions & { readonly partitions: number };

@@ -1,13 +1,13 @@
-import { machineMonotonicMs } from "../../base/system-ports.js";
-import type { CreateTopicOptions } from "../../client/index.js";
-import type { BrokerProcess } from "../local-cluster/broker-process.js";
-import { folderBytes } from "./bench-folder.js";
-import { Load } from "./load.js";
-import type { Measured } from "./result.js";
-import { fillTopic } from "./steady-load.js";
-import type { Testbed } from "./testbed.js";
-import { measurePhase, showDuring } from "./watch-load.js";
-import type { ProduceJob } from "./workers/worker-messages.js";
+import { machineMonotonicMs } from "../../base/system-ports.ts";
+import type { CreateTopicOptions } from "../../client/index.ts";
+import type { BrokerProcess } from "../local-cluster/broker-process.ts";
+import { folderBytes } from "./bench-folder.ts";
+import { Load } from "./load.ts";
+import type { Measured } from "./result.ts";
+import { fillTopic } from "./steady-load.ts";
+import type { Testbed } from "./testbed.ts";
+import { measurePhase, showDuring } from "./watch-load.ts";
+import type { ProduceJob } from "./workers/worker-messages.ts";
 
 interface RecoveryPlan {
   readonly topic: CreateTopicOptions;

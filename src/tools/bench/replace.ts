@@ -1,15 +1,15 @@
 import { existsSync, readdirSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { constants, setPriority } from "node:os";
-import { machineMonotonicMs } from "../../base/system-ports.js";
-import type { CreateTopicOptions } from "../../client/index.js";
-import { folderBytes } from "./bench-folder.js";
-import { Load } from "./load.js";
-import type { Measured } from "./result.js";
-import { fillTopic, type Timing } from "./steady-load.js";
-import type { Testbed } from "./testbed.js";
-import { measurePhase, watchForSamples, watchLoad } from "./watch-load.js";
-import type { ProduceJob } from "./workers/worker-messages.js";
+import { machineMonotonicMs } from "../../base/system-ports.ts";
+import type { CreateTopicOptions } from "../../client/index.ts";
+import { folderBytes } from "./bench-folder.ts";
+import { Load } from "./load.ts";
+import type { Measured } from "./result.ts";
+import { fillTopic, type Timing } from "./steady-load.ts";
+import type { Testbed } from "./testbed.ts";
+import { measurePhase, watchForSamples, watchLoad } from "./watch-load.ts";
+import type { ProduceJob } from "./workers/worker-messages.ts";
 
 interface ReplacePlan {
   readonly topic: CreateTopicOptions;

@@ -1,5 +1,5 @@
-import type { Conditions } from "./conditions.js";
-import type { Phase, Totals } from "./load.js";
+import type { Conditions } from "./conditions.ts";
+import type { Phase, Totals } from "./load.ts";
 
 /** Figures that only some benchmarks have: their names in JSON, and their descriptions in the text output. */
 export const FIGURES = {

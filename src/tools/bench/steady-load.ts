@@ -1,9 +1,9 @@
-import type { CreateTopicOptions } from "../../client/index.js";
-import { Load, type Totals } from "./load.js";
-import type { Measured } from "./result.js";
-import type { Testbed } from "./testbed.js";
-import { measurePhase, watchForSamples, watchLoad } from "./watch-load.js";
-import type { Job } from "./workers/worker-messages.js";
+import type { CreateTopicOptions } from "../../client/index.ts";
+import { Load, type Totals } from "./load.ts";
+import type { Measured } from "./result.ts";
+import type { Testbed } from "./testbed.ts";
+import { measurePhase, watchForSamples, watchLoad } from "./watch-load.ts";
+import type { Job } from "./workers/worker-messages.ts";
 
 const FILL_TIMEOUT_MS = 3_600_000;
 

@@ -1,18 +1,18 @@
 import { accessSync, constants, mkdirSync, rmSync, statfsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { assert } from "../../base/assert.js";
-import { freeBytesOf } from "../../base/cluster/disk-room.js";
-import { QuireError } from "../../base/errors.js";
-import { systemClock, systemRandom } from "../../base/system-ports.js";
-import { pause } from "../../base/waiting.js";
-import { type CreateTopicOptions, connect, type Quire, type Topic } from "../../client/index.js";
-import { LocalCluster } from "../local-cluster/local-cluster.js";
-import { checkFreeSpace, createBenchFolder } from "./bench-folder.js";
-import type { BenchHost } from "./bench-host.js";
-import { type Conditions, conditions, MEMORY_FILE_SYSTEM } from "./conditions.js";
-import type { Load } from "./load.js";
-import { Probes } from "./probes/probes.js";
-import type { ClusterConnection } from "./workers/worker-messages.js";
+import { assert } from "../../base/assert.ts";
+import { freeBytesOf } from "../../base/cluster/disk-room.ts";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock, systemRandom } from "../../base/system-ports.ts";
+import { pause } from "../../base/waiting.ts";
+import { type CreateTopicOptions, connect, type Quire, type Topic } from "../../client/index.ts";
+import { LocalCluster } from "../local-cluster/local-cluster.ts";
+import { checkFreeSpace, createBenchFolder } from "./bench-folder.ts";
+import type { BenchHost } from "./bench-host.ts";
+import { type Conditions, conditions, MEMORY_FILE_SYSTEM } from "./conditions.ts";
+import type { Load } from "./load.ts";
+import { Probes } from "./probes/probes.ts";
+import type { ClusterConnection } from "./workers/worker-messages.ts";
 
 const COMPLETE_TIMEOUT_MS = 120_000;
 /** The time limit for administrative requests, which is enough to create thousands of partitions. */

@@ -1,13 +1,13 @@
 /** Functions that wait for a phase of a benchmark and show a progress bar. */
 
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import { inMegabytes } from "./bench-folder.js";
-import type { BenchHost } from "./bench-host.js";
-import type { Load } from "./load.js";
-import { announcePhase } from "./probes/announce-phase.js";
-import type { NamedPhase } from "./result.js";
-import type { Testbed } from "./testbed.js";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { inMegabytes } from "./bench-folder.ts";
+import type { BenchHost } from "./bench-host.ts";
+import type { Load } from "./load.ts";
+import { announcePhase } from "./probes/announce-phase.ts";
+import type { NamedPhase } from "./result.ts";
+import type { Testbed } from "./testbed.ts";
 
 const POLL_MS = 100;
 /**

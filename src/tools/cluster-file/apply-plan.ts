@@ -1,7 +1,7 @@
-import { QuireError } from "../../base/errors.js";
-import { lineOf, problemLines, problemsError } from "./cluster-file.js";
-import { type Plan, problemOf } from "./plan-changes.js";
-import { lackOf } from "./sections/sections.js";
+import { QuireError } from "../../base/errors.ts";
+import { lineOf, problemLines, problemsError } from "./cluster-file.ts";
+import { type Plan, problemOf } from "./plan-changes.ts";
+import { lackOf } from "./sections/sections.ts";
 
 /**
  * Checks all changes, and returns the function that makes them. A change that needs `--allow-loss` stops the whole run.

@@ -1,15 +1,15 @@
 /** Reads a cluster file, and checks everything that needs no cluster. */
 
-import { QuireError, type Reason } from "../../base/errors.js";
-import { MIB } from "../../base/limits.js";
-import { printable } from "../../base/text/fit-text.js";
-import { unicodeText } from "../../server/config/read-file.js";
-import { readSmallFile, YamlLimitError } from "../../server/config/yaml-file.js";
-import type { StateKind } from "../state-kinds/state-kind.js";
-import { collecting, flag, itemsOf, list, text, unknownName } from "./format/shapes.js";
-import { LineError, type Problem, type Tree, type YamlOptions, yamlTree } from "./format/yaml-tree.js";
-import type { Section } from "./sections/section.js";
-import { sectionsOf } from "./sections/sections.js";
+import { QuireError, type Reason } from "../../base/errors.ts";
+import { MIB } from "../../base/limits.ts";
+import { printable } from "../../base/text/fit-text.ts";
+import { unicodeText } from "../../server/config/read-file.ts";
+import { readSmallFile, YamlLimitError } from "../../server/config/yaml-file.ts";
+import type { StateKind } from "../state-kinds/state-kind.ts";
+import { collecting, flag, itemsOf, list, text, unknownName } from "./format/shapes.ts";
+import { LineError, type Problem, type Tree, type YamlOptions, yamlTree } from "./format/yaml-tree.ts";
+import type { Section } from "./sections/section.ts";
+import { sectionsOf } from "./sections/sections.ts";
 
 export interface ClusterFile {
   readonly path: string;

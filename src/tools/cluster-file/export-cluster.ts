@@ -1,8 +1,8 @@
-import type { Quire } from "../../client/index.js";
-import type { StateKind } from "../state-kinds/state-kind.js";
-import { inlineYaml } from "./format/inline-yaml.js";
-import { clusterOf } from "./sections/section.js";
-import { isListable, partialView, sectionsOf } from "./sections/sections.js";
+import type { Quire } from "../../client/index.ts";
+import type { StateKind } from "../state-kinds/state-kind.ts";
+import { inlineYaml } from "./format/inline-yaml.ts";
+import { clusterOf } from "./sections/section.ts";
+import { isListable, partialView, sectionsOf } from "./sections/sections.ts";
 
 export interface Export {
   readonly sections: Readonly<Record<string, readonly object[]>>;

@@ -1,13 +1,13 @@
 /** Compares a file with a cluster, and changes nothing. */
 import { dirname, resolve } from "node:path";
-import { QuireError } from "../../base/errors.js";
-import type { Quire } from "../../client/index.js";
-import { type ClusterFile, lineOf, problemsError } from "./cluster-file.js";
-import { type Difference, differencesOf } from "./format/shapes.js";
-import type { Problem } from "./format/yaml-tree.js";
-import { locksCallerOut, quotas, rules, users } from "./sections/access.js";
-import { type Action, type Cluster, clusterOf, type Planning, type Section } from "./sections/section.js";
-import { isListable, partialView } from "./sections/sections.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Quire } from "../../client/index.ts";
+import { type ClusterFile, lineOf, problemsError } from "./cluster-file.ts";
+import { type Difference, differencesOf } from "./format/shapes.ts";
+import type { Problem } from "./format/yaml-tree.ts";
+import { locksCallerOut, quotas, rules, users } from "./sections/access.ts";
+import { type Action, type Cluster, clusterOf, type Planning, type Section } from "./sections/section.ts";
+import { isListable, partialView } from "./sections/sections.ts";
 
 export interface Change extends Action {
   readonly kind: "create" | "update" | "delete";

@@ -1,6 +1,6 @@
-import { formatDuration } from "../../base/text/format.js";
-import { AGREEMENT_MS } from "../../core/cluster/cluster-time.js";
-import { type Finding, ok, problem, skipped, warning } from "./finding.js";
+import { formatDuration } from "../../base/text/format.ts";
+import { AGREEMENT_MS } from "../../core/cluster/cluster-time.ts";
+import { type Finding, ok, problem, skipped, warning } from "./finding.ts";
 
 export interface Clocks {
   readonly nowMs: number;

@@ -1,21 +1,21 @@
 /** The checks that need a stopped broker: databases, journal and logs. */
 import { resolve } from "node:path";
-import { QuireError } from "../../base/errors.js";
-import { METADATA_REPLICA_SET } from "../../base/ids.js";
-import { formatBytes, plural } from "../../base/text/format.js";
-import { shellWord } from "../../base/text/shell-word.js";
-import { readJournalEnds } from "../../core/storage/journal/journal-ends.js";
-import { JournalList } from "../../core/storage/journal/journal-list.js";
-import { recoverJournal } from "../../core/storage/journal/recover-journal.js";
-import { logKeyOf } from "../../core/storage/replica-store.js";
-import { loadPendingRecovery } from "../../node/pending-recovery.js";
-import { explainUnusable } from "../../node/unusable-folder.js";
-import type { Config } from "../../server/config/settings.js";
-import { moveAwayCommand } from "./check-folder.js";
-import { IF_DOUBT_HALTS } from "./check-quorums.js";
-import { type DiskCopy, withDiskCopy } from "./disk-copy.js";
-import { type Finding, listed, ok, problem, refusal, warning } from "./finding.js";
-import { type Copy, type FolderContents, readContents, replicaSetName } from "./folder-contents.js";
+import { QuireError } from "../../base/errors.ts";
+import { METADATA_REPLICA_SET } from "../../base/ids.ts";
+import { formatBytes, plural } from "../../base/text/format.ts";
+import { shellWord } from "../../base/text/shell-word.ts";
+import { readJournalEnds } from "../../core/storage/journal/journal-ends.ts";
+import { JournalList } from "../../core/storage/journal/journal-list.ts";
+import { recoverJournal } from "../../core/storage/journal/recover-journal.ts";
+import { logKeyOf } from "../../core/storage/replica-store.ts";
+import { loadPendingRecovery } from "../../node/pending-recovery.ts";
+import { explainUnusable } from "../../node/unusable-folder.ts";
+import type { Config } from "../../server/config/settings.ts";
+import { moveAwayCommand } from "./check-folder.ts";
+import { IF_DOUBT_HALTS } from "./check-quorums.ts";
+import { type DiskCopy, withDiskCopy } from "./disk-copy.ts";
+import { type Finding, listed, ok, problem, refusal, warning } from "./finding.ts";
+import { type Copy, type FolderContents, readContents, replicaSetName } from "./folder-contents.ts";
 
 export interface ContentsOptions {
   readonly config: Config;

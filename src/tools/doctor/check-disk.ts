@@ -2,15 +2,15 @@
 
 import { constants, type FileHandle, open, readFile, realpath } from "node:fs/promises";
 import { resolve } from "node:path";
-import { KIB } from "../../base/limits.js";
-import { ownBuffer } from "../../base/own-buffer.js";
-import { systemClock } from "../../base/system-ports.js";
-import { formatBytes, formatCount, formatDuration } from "../../base/text/format.js";
-import { nodeFiles } from "../../core/storage/disk/node-files.js";
-import type { FileSystemSpace } from "../../core/storage/files.js";
-import type { Config } from "../../server/config/settings.js";
-import { nearestFolder } from "./check-folder.js";
-import { type Finding, ok, problem, skipped, warning } from "./finding.js";
+import { KIB } from "../../base/limits.ts";
+import { ownBuffer } from "../../base/own-buffer.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { formatBytes, formatCount, formatDuration } from "../../base/text/format.ts";
+import { nodeFiles } from "../../core/storage/disk/node-files.ts";
+import type { FileSystemSpace } from "../../core/storage/files.ts";
+import type { Config } from "../../server/config/settings.ts";
+import { nearestFolder } from "./check-folder.ts";
+import { type Finding, ok, problem, skipped, warning } from "./finding.ts";
 
 const FREE_SHARE_MIN = 0.1;
 const SYNCS = 9;

@@ -6,18 +6,18 @@
 import { type Dirent, lstatSync, readdirSync, statSync } from "node:fs";
 import { access, constants, readdir, stat } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
-import { toQuireError } from "../../base/errors.js";
-import { METADATA_REPLICA_SET, nodeId } from "../../base/ids.js";
-import { formatBytes, plural } from "../../base/text/format.js";
-import { shellWord } from "../../base/text/shell-word.js";
-import { LOST_RECORDS_FOLDER } from "../../core/rollback/lost-records.js";
-import { nodeFiles } from "../../core/storage/disk/node-files.js";
-import { type Identity, readIdentity } from "../../core/storage/identity.js";
-import { FAILED_NAME, UNSURE_NAME } from "../../core/storage/segments/checkpoint.js";
-import { FAILURE_MARK_SUFFIX } from "../../core/storage/small/failure-marks.js";
-import { isBrokerFolder } from "../../server/config/machine-brokers.js";
-import type { Config } from "../../server/config/settings.js";
-import { type Finding, listed, ok, problem, refusal, warning } from "./finding.js";
+import { toQuireError } from "../../base/errors.ts";
+import { METADATA_REPLICA_SET, nodeId } from "../../base/ids.ts";
+import { formatBytes, plural } from "../../base/text/format.ts";
+import { shellWord } from "../../base/text/shell-word.ts";
+import { LOST_RECORDS_FOLDER } from "../../core/rollback/lost-records.ts";
+import { nodeFiles } from "../../core/storage/disk/node-files.ts";
+import { type Identity, readIdentity } from "../../core/storage/identity.ts";
+import { FAILED_NAME, UNSURE_NAME } from "../../core/storage/segments/checkpoint.ts";
+import { FAILURE_MARK_SUFFIX } from "../../core/storage/small/failure-marks.ts";
+import { isBrokerFolder } from "../../server/config/machine-brokers.ts";
+import type { Config } from "../../server/config/settings.ts";
+import { type Finding, listed, ok, problem, refusal, warning } from "./finding.ts";
 
 /** The folder inside a data folder to which a recovery moves the logs that it does not use. */
 export const UNUSED_LOGS = "before-recovery";

@@ -1,16 +1,16 @@
 /** Checks the broker's own addresses, and judges the answers of the other brokers. */
 import { resolve } from "node:path";
-import { toQuireError } from "../../base/errors.js";
-import { decodeFoundingRecord } from "../../core/cluster/formation/cluster-membership.js";
-import type { ProbeAnswer } from "../../core/cluster/formation/formation-types.js";
-import type { Identity } from "../../core/storage/identity.js";
-import { advertisedAddress, freeAddress } from "../../node/addresses.js";
-import { clientsOf, listenersOn, sharedSettingsOf } from "../../server/config/listeners.js";
-import { listeningAddresses } from "../../server/config/listening-addresses.js";
-import type { Config } from "../../server/config/settings.js";
-import { moveAwayCommand } from "./check-folder.js";
-import { type Finding, ok, problem, refusal, warning } from "./finding.js";
-import { type Probe, whyUnreachable, whyUnresolved } from "./probe-broker.js";
+import { toQuireError } from "../../base/errors.ts";
+import { decodeFoundingRecord } from "../../core/cluster/formation/cluster-membership.ts";
+import type { ProbeAnswer } from "../../core/cluster/formation/formation-types.ts";
+import type { Identity } from "../../core/storage/identity.ts";
+import { advertisedAddress, freeAddress } from "../../node/addresses.ts";
+import { clientsOf, listenersOn, sharedSettingsOf } from "../../server/config/listeners.ts";
+import { listeningAddresses } from "../../server/config/listening-addresses.ts";
+import type { Config } from "../../server/config/settings.ts";
+import { moveAwayCommand } from "./check-folder.ts";
+import { type Finding, ok, problem, refusal, warning } from "./finding.ts";
+import { type Probe, whyUnreachable, whyUnresolved } from "./probe-broker.ts";
 
 export interface PeerAddress {
   /** Undefined for an address in `join`. */

@@ -1,8 +1,8 @@
-import { METADATA_REPLICA_SET } from "../../base/ids.js";
-import { plural } from "../../base/text/format.js";
-import { brokersText, type Finding, problem } from "./finding.js";
-import { hasQuorum } from "./recovery/quorum.js";
-import type { LogExtent, ReplicaCopy } from "./replica-copy.js";
+import { METADATA_REPLICA_SET } from "../../base/ids.ts";
+import { plural } from "../../base/text/format.ts";
+import { brokersText, type Finding, problem } from "./finding.ts";
+import { hasQuorum } from "./recovery/quorum.ts";
+import type { LogExtent, ReplicaCopy } from "./replica-copy.ts";
 
 /**
  * One broker cannot tell whether a doubt ends by itself, because that depends on the logs of all replicas. The plan of

@@ -1,12 +1,12 @@
 /** Checks what valid settings still allow: an open broker, idle cores, and expiring certificates. */
 import { join } from "node:path";
-import { formatBytes, formatDuration } from "../../base/text/format.js";
-import { fittingProcesses, type MachineSize } from "../../node/machine-size.js";
-import { exposureOf } from "../../server/config/exposure.js";
-import { PROCESSES_FILE } from "../../server/config/machine-brokers.js";
-import type { Config } from "../../server/config/settings.js";
-import type { CertificateExpiry } from "../../wire/tls/check-material.js";
-import { type Finding, ok, warning } from "./finding.js";
+import { formatBytes, formatDuration } from "../../base/text/format.ts";
+import { fittingProcesses, type MachineSize } from "../../node/machine-size.ts";
+import { exposureOf } from "../../server/config/exposure.ts";
+import { PROCESSES_FILE } from "../../server/config/machine-brokers.ts";
+import type { Config } from "../../server/config/settings.ts";
+import type { CertificateExpiry } from "../../wire/tls/check-material.ts";
+import { type Finding, ok, warning } from "./finding.ts";
 
 const EXPIRY_NOTICE_MS = 30 * 86_400_000;
 

@@ -1,14 +1,14 @@
 /** Checks the store of tiered topics with a probe, which has a folder of its own. */
 import fs from "node:fs/promises";
 import { join } from "node:path";
-import { systemClock, systemRandom } from "../../base/system-ports.js";
-import { FolderStore } from "../../core/object-store/folder-store.js";
-import { locateBucket } from "../../core/object-store/locate-bucket.js";
-import type { Store } from "../../core/object-store/store.js";
-import { BROKER_USE, within } from "../../core/object-store/store-use.js";
-import { loadTierStore } from "../../node/open-tier-store.js";
-import type { Config } from "../../server/config/settings.js";
-import { type Finding, ok, problem, refusal, warning } from "./finding.js";
+import { systemClock, systemRandom } from "../../base/system-ports.ts";
+import { FolderStore } from "../../core/object-store/folder-store.ts";
+import { locateBucket } from "../../core/object-store/locate-bucket.ts";
+import type { Store } from "../../core/object-store/store.ts";
+import { BROKER_USE, within } from "../../core/object-store/store-use.ts";
+import { loadTierStore } from "../../node/open-tier-store.ts";
+import type { Config } from "../../server/config/settings.ts";
+import { type Finding, ok, problem, refusal, warning } from "./finding.ts";
 
 const CONTENT = Buffer.from("A probe of quire doctor. It can be deleted.\n");
 const RANGE = { from: 2, to: 7 } as const;

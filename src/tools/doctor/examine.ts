@@ -1,27 +1,27 @@
 /** Runs all checks of `quire doctor`. */
 import { readFile } from "node:fs/promises";
-import { toQuireError } from "../../base/errors.js";
-import { nodeId as asNodeId } from "../../base/ids.js";
-import { systemClock } from "../../base/system-ports.js";
-import { isLost } from "../../core/cluster/lost-broker.js";
-import { nodeFiles } from "../../core/storage/disk/node-files.js";
-import { type Identity, readIdentity } from "../../core/storage/identity.js";
-import { TimeFile } from "../../core/storage/time-file.js";
-import type { MachineSize } from "../../node/machine-size.js";
-import type { Config } from "../../server/config/settings.js";
-import { checkClock } from "./check-clock.js";
-import { type ContentsOptions, checkContents } from "./check-contents.js";
-import { checkDisk } from "./check-disk.js";
-import { checkFolder } from "./check-folder.js";
-import { checkOwnAddresses, judgePeer, type PeerAddress, type ProbedPeer, peerName } from "./check-network.js";
-import { checkQuorums, IF_DOUBT_HALTS, type Leaderless } from "./check-quorums.js";
-import { checkCores, checkExpiries, checkSettings } from "./check-settings.js";
-import { checkStore } from "./check-store.js";
-import { isInUse } from "./disk-copy.js";
-import { type Finding, refusal, skipped, warning } from "./finding.js";
-import type { Copy, FolderContents } from "./folder-contents.js";
-import { openTransport } from "./open-transport.js";
-import { probeBroker } from "./probe-broker.js";
+import { toQuireError } from "../../base/errors.ts";
+import { nodeId as asNodeId } from "../../base/ids.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { isLost } from "../../core/cluster/lost-broker.ts";
+import { nodeFiles } from "../../core/storage/disk/node-files.ts";
+import { type Identity, readIdentity } from "../../core/storage/identity.ts";
+import { TimeFile } from "../../core/storage/time-file.ts";
+import type { MachineSize } from "../../node/machine-size.ts";
+import type { Config } from "../../server/config/settings.ts";
+import { checkClock } from "./check-clock.ts";
+import { type ContentsOptions, checkContents } from "./check-contents.ts";
+import { checkDisk } from "./check-disk.ts";
+import { checkFolder } from "./check-folder.ts";
+import { checkOwnAddresses, judgePeer, type PeerAddress, type ProbedPeer, peerName } from "./check-network.ts";
+import { checkQuorums, IF_DOUBT_HALTS, type Leaderless } from "./check-quorums.ts";
+import { checkCores, checkExpiries, checkSettings } from "./check-settings.ts";
+import { checkStore } from "./check-store.ts";
+import { isInUse } from "./disk-copy.ts";
+import { type Finding, refusal, skipped, warning } from "./finding.ts";
+import type { Copy, FolderContents } from "./folder-contents.ts";
+import { openTransport } from "./open-transport.ts";
+import { probeBroker } from "./probe-broker.ts";
 
 /** The cluster as its running brokers report it to a client. */
 export interface ClusterReport {

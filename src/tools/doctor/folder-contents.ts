@@ -1,23 +1,23 @@
 /** Reads the membership, the cluster metadata and all replicas in the data folder of a stopped broker. */
 
-import { isKeyId, reservedNumberOf } from "../../base/access/producer-owner.js";
-import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../base/ids.js";
-import { transactionName } from "../../base/transaction-id.js";
-import { GroupOffsetTable } from "../../core/broker/group-offsets/group-offset-table.js";
-import { TransactionalIds } from "../../core/broker/kafka-transactions/transactional-ids.js";
-import type { PartitionState } from "../../core/broker/partition/partition-state.js";
-import { ProducerTable } from "../../core/broker/producers/producer-table.js";
-import { CoordinatorState } from "../../core/broker/transactions/coordinator/coordinator-state.js";
+import { isKeyId, reservedNumberOf } from "../../base/access/producer-owner.ts";
+import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../base/ids.ts";
+import { transactionName } from "../../base/transaction-id.ts";
+import { GroupOffsetTable } from "../../core/broker/group-offsets/group-offset-table.ts";
+import { TransactionalIds } from "../../core/broker/kafka-transactions/transactional-ids.ts";
+import type { PartitionState } from "../../core/broker/partition/partition-state.ts";
+import { ProducerTable } from "../../core/broker/producers/producer-table.ts";
+import { CoordinatorState } from "../../core/broker/transactions/coordinator/coordinator-state.ts";
 import {
   CoordinatedOffsets,
   type GroupOffsetList,
-} from "../../core/broker/transactions/participant/coordinated-offsets.js";
-import { OpenTransactions } from "../../core/broker/transactions/participant/open-transactions.js";
-import { type ClusterMembership, decodeClusterMembership } from "../../core/cluster/formation/cluster-membership.js";
-import type { MetadataState } from "../../core/cluster/metadata/metadata-state.js";
-import type { Disk } from "../../node/disk.js";
-import { createMetadata, createPartitionState } from "../../node/state-machines.js";
-import { type ReplicaCopy, readReplicaCopy } from "./replica-copy.js";
+} from "../../core/broker/transactions/participant/coordinated-offsets.ts";
+import { OpenTransactions } from "../../core/broker/transactions/participant/open-transactions.ts";
+import { type ClusterMembership, decodeClusterMembership } from "../../core/cluster/formation/cluster-membership.ts";
+import type { MetadataState } from "../../core/cluster/metadata/metadata-state.ts";
+import type { Disk } from "../../node/disk.ts";
+import { createMetadata, createPartitionState } from "../../node/state-machines.ts";
+import { type ReplicaCopy, readReplicaCopy } from "./replica-copy.ts";
 
 /** The parts of a partition's state that refer to the cluster metadata or to other partitions. */
 export interface PartitionFacts {

@@ -1,23 +1,23 @@
 /** Reads the records that a broker has set aside after a rollback. It changes no file, so the broker may run. */
 import { join } from "node:path";
-import { QuireError } from "../../base/errors.js";
-import { indexPlus, offset } from "../../base/ids.js";
-import { MIB } from "../../base/limits.js";
-import { noOpMetrics } from "../../base/ports.js";
-import { EntryKind } from "../../base/records/entry-kind.js";
-import { BodyFormat, type Frame, hasPlainBody } from "../../base/records/frame.js";
-import { ABOUT_LOSS, type Loss, readLoss } from "../../core/rollback/lost-records.js";
-import { TailCache } from "../../core/storage/cache/tail-cache.js";
-import { RetryingFiles } from "../../core/storage/disk/retrying-files.js";
-import type { Log } from "../../core/storage/log.js";
-import { logKeyOf } from "../../core/storage/replica-store.js";
-import { openSegmentedLog } from "../../core/storage/segments/open-segmented-log.js";
-import { OpenSegments } from "../../core/storage/segments/open-segments.js";
-import { systemPorts } from "../../node/broker-ports.js";
-import { recordCodec } from "../../node/record-codec.js";
-import { RecordsCursor } from "../../wire/codecs/records-codec.js";
-import { OverlayFiles } from "./overlay-files.js";
-import { LOG_SETTINGS } from "./replica-copy.js";
+import { QuireError } from "../../base/errors.ts";
+import { indexPlus, offset } from "../../base/ids.ts";
+import { MIB } from "../../base/limits.ts";
+import { noOpMetrics } from "../../base/ports.ts";
+import { EntryKind } from "../../base/records/entry-kind.ts";
+import { BodyFormat, type Frame, hasPlainBody } from "../../base/records/frame.ts";
+import { ABOUT_LOSS, type Loss, readLoss } from "../../core/rollback/lost-records.ts";
+import { TailCache } from "../../core/storage/cache/tail-cache.ts";
+import { RetryingFiles } from "../../core/storage/disk/retrying-files.ts";
+import type { Log } from "../../core/storage/log.ts";
+import { logKeyOf } from "../../core/storage/replica-store.ts";
+import { openSegmentedLog } from "../../core/storage/segments/open-segmented-log.ts";
+import { OpenSegments } from "../../core/storage/segments/open-segments.ts";
+import { systemPorts } from "../../node/broker-ports.ts";
+import { recordCodec } from "../../node/record-codec.ts";
+import { RecordsCursor } from "../../wire/codecs/records-codec.ts";
+import { OverlayFiles } from "./overlay-files.ts";
+import { LOG_SETTINGS } from "./replica-copy.ts";
 
 export interface LostRecord {
   readonly partition: number;

@@ -1,7 +1,7 @@
-import { type Logger, noOpMetrics, silentLogger } from "../../base/ports.js";
-import { systemPorts } from "../../node/broker-ports.js";
-import { type BrokerTransport, openBrokerTransport } from "../../node/broker-transport.js";
-import type { Config } from "../../server/config/settings.js";
+import { type Logger, noOpMetrics, silentLogger } from "../../base/ports.ts";
+import { systemPorts } from "../../node/broker-ports.ts";
+import { type BrokerTransport, openBrokerTransport } from "../../node/broker-transport.ts";
+import type { Config } from "../../server/config/settings.ts";
 
 export interface DoctorTransport extends BrokerTransport {
   /**

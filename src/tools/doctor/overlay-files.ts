@@ -1,5 +1,5 @@
 import { basename, dirname, resolve } from "node:path";
-import { zeroedBuffer } from "../../base/own-buffer.js";
+import { zeroedBuffer } from "../../base/own-buffer.ts";
 import {
   type FileSystemSpace,
   type Files,
@@ -7,7 +7,7 @@ import {
   type OpenMode,
   readFully,
   withFile,
-} from "../../core/storage/files.js";
+} from "../../core/storage/files.ts";
 
 /** A file that was written or renamed: the first bytes of a real file, and the writes on top of them. */
 interface ChangedFile {

@@ -1,15 +1,15 @@
 import { lookup } from "node:dns/promises";
 import { connect } from "node:net";
 import * as grpc from "@grpc/grpc-js";
-import { hostOf } from "../../base/address.js";
-import { toQuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
-import type { ProbeAnswer } from "../../core/cluster/formation/formation-types.js";
-import { probeAnswerFrom } from "../../core/links/formation-messages.js";
-import { peerService } from "../../core/links/peer-service.js";
-import { peerChannelOptions } from "../../wire/channel-options.js";
-import { fromGrpcError } from "../../wire/status.js";
-import type { Dial } from "../../wire/transport.js";
+import { hostOf } from "../../base/address.ts";
+import { toQuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import type { ProbeAnswer } from "../../core/cluster/formation/formation-types.ts";
+import { probeAnswerFrom } from "../../core/links/formation-messages.ts";
+import { peerService } from "../../core/links/peer-service.ts";
+import { peerChannelOptions } from "../../wire/channel-options.ts";
+import { fromGrpcError } from "../../wire/status.ts";
+import type { Dial } from "../../wire/transport.ts";
 
 const TIMEOUT_MS = 3_000;
 

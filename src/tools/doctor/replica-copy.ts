@@ -1,21 +1,21 @@
 /** Reads one replica of a stopped broker: the extent of its log, and the state after its last entry. */
 
-import { indexPlus, type LogIndex, type Offset, offset, type Term } from "../../base/ids.js";
-import { MIB } from "../../base/limits.js";
-import { EntryKind } from "../../base/records/entry-kind.js";
-import { endOffsetOf, type Frame } from "../../base/records/frame.js";
-import { findState } from "../../core/broker/partition/partition-state.js";
-import { localStartOf } from "../../core/broker/tiers/state/needs.js";
-import { TierState } from "../../core/broker/tiers/state/tier-state.js";
-import { membersOf } from "../../core/consensus/configuration.js";
-import type { Configuration, Doubt, LogPosition, TermRun } from "../../core/consensus/types.js";
-import { decodeConfiguration } from "../../core/replica/configuration-codec.js";
-import { finishInstallation } from "../../core/replica/open-replica.js";
-import type { StateMachine } from "../../core/replica/replica-ports.js";
-import { usableSnapshots } from "../../core/replica/snapshot-plan.js";
-import { isDamage, type Log, type LogSettings, type ReadDetail } from "../../core/storage/log.js";
-import type { ReplicaRecord, Snapshot } from "../../core/storage/replica-store.js";
-import type { Disk } from "../../node/disk.js";
+import { indexPlus, type LogIndex, type Offset, offset, type Term } from "../../base/ids.ts";
+import { MIB } from "../../base/limits.ts";
+import { EntryKind } from "../../base/records/entry-kind.ts";
+import { endOffsetOf, type Frame } from "../../base/records/frame.ts";
+import { findState } from "../../core/broker/partition/partition-state.ts";
+import { localStartOf } from "../../core/broker/tiers/state/needs.ts";
+import { TierState } from "../../core/broker/tiers/state/tier-state.ts";
+import { membersOf } from "../../core/consensus/configuration.ts";
+import type { Configuration, Doubt, LogPosition, TermRun } from "../../core/consensus/types.ts";
+import { decodeConfiguration } from "../../core/replica/configuration-codec.ts";
+import { finishInstallation } from "../../core/replica/open-replica.ts";
+import type { StateMachine } from "../../core/replica/replica-ports.ts";
+import { usableSnapshots } from "../../core/replica/snapshot-plan.ts";
+import { isDamage, type Log, type LogSettings, type ReadDetail } from "../../core/storage/log.ts";
+import type { ReplicaRecord, Snapshot } from "../../core/storage/replica-store.ts";
+import type { Disk } from "../../node/disk.ts";
 
 /** A replica on the disk of one broker. */
 export interface ReplicaCopy extends ReplicaRecord {

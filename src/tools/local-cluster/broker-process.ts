@@ -3,13 +3,13 @@ import { once } from "node:events";
 import { createWriteStream, existsSync, mkdirSync, renameSync } from "node:fs";
 import { dirname } from "node:path";
 import { createInterface } from "node:readline";
-import { assert } from "../../base/assert.js";
-import { QuireError } from "../../base/errors.js";
-import { heapPlan } from "../../base/heap/heap-plan.js";
-import { machineFacts, plannedStart } from "../../base/heap/node-start.js";
-import { packageFile } from "../../base/package-file.js";
-import { systemClock } from "../../base/system-ports.js";
-import { lenient } from "../../base/text/parse-units.js";
+import { assert } from "../../base/assert.ts";
+import { QuireError } from "../../base/errors.ts";
+import { heapPlan } from "../../base/heap/heap-plan.ts";
+import { machineFacts, plannedStart } from "../../base/heap/node-start.ts";
+import { packageFile } from "../../base/package-file.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { lenient } from "../../base/text/parse-units.ts";
 
 const MAIN = packageFile("dist/package/main.js");
 /** If a broker does not start, the error message shows this many lines from the end of its output. */

@@ -1,6 +1,6 @@
 import { createServer } from "node:net";
-import { assert } from "../../base/assert.js";
-import { QuireError } from "../../base/errors.js";
+import { assert } from "../../base/assert.ts";
+import { QuireError } from "../../base/errors.ts";
 
 /** Whether a server can listen on a port of the loopback interface now. */
 export const isFree = (port: number): Promise<boolean> =>

@@ -1,10 +1,10 @@
 import { join } from "node:path";
-import { assert } from "../../base/assert.js";
-import type { AddressByProtocol } from "../../base/cluster/listener-addresses.js";
-import { systemClock } from "../../base/system-ports.js";
-import { BrokerProcess } from "./broker-process.js";
-import { checkPorts, freePorts } from "./free-ports.js";
-import { PORT_DISTANCE } from "./port-base.js";
+import { assert } from "../../base/assert.ts";
+import type { AddressByProtocol } from "../../base/cluster/listener-addresses.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { BrokerProcess } from "./broker-process.ts";
+import { checkPorts, freePorts } from "./free-ports.ts";
+import { PORT_DISTANCE } from "./port-base.ts";
 
 export interface LocalClusterOptions {
   /** The folder for the data folder and the log file of each broker. */

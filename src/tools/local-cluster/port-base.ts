@@ -1,5 +1,5 @@
 /** The option `--port-base` of `quire dev` and `quire init`, from which all ports of a broker follow. */
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 
 export const PORT_BASE = 9701;
 /**

@@ -3,11 +3,11 @@
  * shows the loss.
  */
 
-import { QuireError } from "../../base/errors.js";
-import { batchEnd, type CopiedBatch } from "../../base/records/copied-batch.js";
-import type { CopiedPartition, ReadRange } from "../../client/copy/copier.js";
-import { firstDifference } from "../../client/copy/first-difference.js";
-import { at, type MirrorContext } from "./mirror-context.js";
+import { QuireError } from "../../base/errors.ts";
+import { batchEnd, type CopiedBatch } from "../../base/records/copied-batch.ts";
+import type { CopiedPartition, ReadRange } from "../../client/copy/copier.ts";
+import { firstDifference } from "../../client/copy/first-difference.ts";
+import { at, type MirrorContext } from "./mirror-context.ts";
 
 type Partitions = Readonly<Record<"source" | "copy", CopiedPartition>>;
 type Read = (offset: number) => Promise<ReadRange>;

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.js";
-import type { QueueOptions, QueueSummary } from "../../client/index.js";
-import { rethrowWithOptionName, settingsOf } from "../../client/queue/work-options.js";
-import { at, type MirrorContext } from "./mirror-context.js";
+import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.ts";
+import type { QueueOptions, QueueSummary } from "../../client/index.ts";
+import { rethrowWithOptionName, settingsOf } from "../../client/queue/work-options.ts";
+import { at, type MirrorContext } from "./mirror-context.ts";
 
 const optionsOf = (
   {

@@ -3,16 +3,16 @@
  * two mirrors cannot undo each other.
  */
 
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { backupLimits } from "../../base/limits.js";
-import type { Range } from "../../base/records/copied-batch.js";
-import { isCompanionGroup } from "../../base/topics/companion-topic.js";
-import { copyHeldLetters, type MirroredPartition } from "./copy-held-letters.js";
-import { queueSubject } from "./findings.js";
-import { without } from "./finished-jobs.js";
-import { at, type MirrorContext } from "./mirror-context.js";
-import type { PartitionMirror } from "./partition-mirror.js";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { backupLimits } from "../../base/limits.ts";
+import type { Range } from "../../base/records/copied-batch.ts";
+import { isCompanionGroup } from "../../base/topics/companion-topic.ts";
+import { copyHeldLetters, type MirroredPartition } from "./copy-held-letters.ts";
+import { queueSubject } from "./findings.ts";
+import { without } from "./finished-jobs.ts";
+import { at, type MirrorContext } from "./mirror-context.ts";
+import type { PartitionMirror } from "./partition-mirror.ts";
 
 const SKIPPED_JOBS =
   "has unfinished jobs that workers in the target would not get, " +

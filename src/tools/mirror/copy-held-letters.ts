@@ -3,14 +3,14 @@
  * wait behind them.
  */
 
-import { features, supports } from "../../base/feature-level.js";
-import { backupLimits } from "../../base/limits.js";
-import type { HeldDeadLetter, Range } from "../../base/records/copied-batch.js";
-import { queueSubject } from "./findings.js";
-import { without } from "./finished-jobs.js";
-import { at, type MirrorContext } from "./mirror-context.js";
-import type { JobProgress } from "./mirror-source.js";
-import type { PartitionMirror } from "./partition-mirror.js";
+import { features, supports } from "../../base/feature-level.ts";
+import { backupLimits } from "../../base/limits.ts";
+import type { HeldDeadLetter, Range } from "../../base/records/copied-batch.ts";
+import { queueSubject } from "./findings.ts";
+import { without } from "./finished-jobs.ts";
+import { at, type MirrorContext } from "./mirror-context.ts";
+import type { JobProgress } from "./mirror-source.ts";
+import type { PartitionMirror } from "./partition-mirror.ts";
 
 const UNHELD_KEYS =
   "has dead letters that hold keys only in the source, so workers in the target would run the jobs behind them; " +

@@ -1,9 +1,9 @@
-import { features, supports } from "../../base/feature-level.js";
-import { cutFlowsText, prefixedTopic } from "../../base/queues/flow-link.js";
-import type { Range } from "../../base/records/copied-batch.js";
-import type { ProgressBound } from "./copy-finished-jobs.js";
-import { at, type MirrorContext } from "./mirror-context.js";
-import type { PartitionMirror } from "./partition-mirror.js";
+import { features, supports } from "../../base/feature-level.ts";
+import { cutFlowsText, prefixedTopic } from "../../base/queues/flow-link.ts";
+import type { Range } from "../../base/records/copied-batch.ts";
+import type { ProgressBound } from "./copy-finished-jobs.ts";
+import { at, type MirrorContext } from "./mirror-context.ts";
+import type { PartitionMirror } from "./partition-mirror.ts";
 
 const OLD_TARGET =
   "has kept results, rescheduled or postponed jobs, or flows that are not copied, " +

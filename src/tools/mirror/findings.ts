@@ -1,7 +1,7 @@
-import type { QuireError } from "../../base/errors.js";
-import { titleOf } from "../../base/topics/display-name.js";
-import type { QueueDescription } from "../../client/index.js";
-import type { SourceTopic } from "./mirror-source.js";
+import type { QuireError } from "../../base/errors.ts";
+import { titleOf } from "../../base/topics/display-name.ts";
+import type { QueueDescription } from "../../client/index.ts";
+import type { SourceTopic } from "./mirror-source.ts";
 
 export interface Problem {
   /** What is not copied, such as `orders/3` or `group billing`. */

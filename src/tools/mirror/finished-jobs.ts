@@ -1,10 +1,10 @@
 /** Reads and compares the finished jobs of queue groups. */
 
-import { QuireError } from "../../base/errors.js";
-import type { Range } from "../../base/records/copied-batch.js";
-import type { Quire } from "../../client/index.js";
-import { hasReason } from "./mirror-context.js";
-import type { JobProgress, QueuePartition } from "./mirror-source.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Range } from "../../base/records/copied-batch.ts";
+import type { Quire } from "../../client/index.ts";
+import { hasReason } from "./mirror-context.ts";
+import type { JobProgress, QueuePartition } from "./mirror-source.ts";
 
 /** Reads the jobs of one cluster with the call that a backup uses, which names a group by its id. */
 export class FinishedJobsReader {

@@ -1,8 +1,8 @@
-import { QuireError } from "../../base/errors.js";
-import { at, attempt, attemptWaivable, hasReason, type MirrorContext } from "./mirror-context.js";
-import type { MirroredGroups, MirroredPosition } from "./mirror-source.js";
-import type { PartitionMirror } from "./partition-mirror.js";
-import type { TopicMirror } from "./topic-mirror.js";
+import { QuireError } from "../../base/errors.ts";
+import { at, attempt, attemptWaivable, hasReason, type MirrorContext } from "./mirror-context.ts";
+import type { MirroredGroups, MirroredPosition } from "./mirror-source.ts";
+import type { PartitionMirror } from "./partition-mirror.ts";
+import type { TopicMirror } from "./topic-mirror.ts";
 
 /** A group has no members in the target, so it expires there (`groups.expireMs`) unless its positions are set again. */
 const RENEW_MS = 600_000;

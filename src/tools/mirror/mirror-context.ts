@@ -1,12 +1,12 @@
 /** What the parts of a mirror share. */
 
-import type { Slots } from "../../base/algorithms/slots.js";
-import { QuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import type { Quire } from "../../client/index.js";
-import type { Findings } from "./findings.js";
-import type { MirrorSource } from "./mirror-source.js";
-import type { TopicChoice } from "./topic-choice.js";
+import type { Slots } from "../../base/algorithms/slots.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { Quire } from "../../client/index.ts";
+import type { Findings } from "./findings.ts";
+import type { MirrorSource } from "./mirror-source.ts";
+import type { TopicChoice } from "./topic-choice.ts";
 
 export type Side = "source" | "target";
 

@@ -1,12 +1,12 @@
 /** The port for the cluster that a mirror copies from. `quire-source.ts` and `kafka-source.ts` implement it. */
 
-import type { QuireError } from "../../base/errors.js";
-import type { HeldDeadLetter, Range } from "../../base/records/copied-batch.js";
-import type { DetailsRequest, JobDetailsPage, ShareGroupConfigs } from "../../client/backup/backup-calls.js";
-import type { CopiedPartition, CopiedRange, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
-import type { GroupPosition } from "../../client/copy/group-positions.js";
-import type { AccessRule, QueueDescription, TopicDescription } from "../../client/index.js";
-import type { TopicChoice } from "./topic-choice.js";
+import type { QuireError } from "../../base/errors.ts";
+import type { HeldDeadLetter, Range } from "../../base/records/copied-batch.ts";
+import type { DetailsRequest, JobDetailsPage, ShareGroupConfigs } from "../../client/backup/backup-calls.ts";
+import type { CopiedPartition, CopiedRange, ReadCopyOptions, ReadRange } from "../../client/copy/copier.ts";
+import type { GroupPosition } from "../../client/copy/group-positions.ts";
+import type { AccessRule, QueueDescription, TopicDescription } from "../../client/index.ts";
+import type { TopicChoice } from "./topic-choice.ts";
 
 export interface SourceTopic
   extends Pick<TopicDescription, "name" | "topicId" | "partitions" | "replicas" | "settings" | "createdMs">,

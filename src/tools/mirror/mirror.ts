@@ -1,20 +1,20 @@
-import { Slots } from "../../base/algorithms/slots.js";
-import { sumOf } from "../../base/algorithms/sum-of.js";
-import { QuireError } from "../../base/errors.js";
-import type { ScopedName } from "../../base/queues/served-queue.js";
-import { shown } from "../../base/shown.js";
-import { titleOf } from "../../base/topics/display-name.js";
-import { pause } from "../../base/waiting.js";
-import type { QueueDescription, TopicDescription } from "../../client/index.js";
-import { FinishedJobsReader } from "./finished-jobs.js";
-import { GroupMirror } from "./group-mirror.js";
-import { at, attempt, type MirrorContext, sideError } from "./mirror-context.js";
-import type { SourceTopic } from "./mirror-source.js";
-import { mirrorQueues } from "./queue-mirror.js";
-import { RuleMirror } from "./rule-mirror.js";
-import { ShareMirror } from "./share-mirror.js";
-import { createCopy } from "./target-topic.js";
-import { TopicMirror } from "./topic-mirror.js";
+import { Slots } from "../../base/algorithms/slots.ts";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { ScopedName } from "../../base/queues/served-queue.ts";
+import { shown } from "../../base/shown.ts";
+import { titleOf } from "../../base/topics/display-name.ts";
+import { pause } from "../../base/waiting.ts";
+import type { QueueDescription, TopicDescription } from "../../client/index.ts";
+import { FinishedJobsReader } from "./finished-jobs.ts";
+import { GroupMirror } from "./group-mirror.ts";
+import { at, attempt, type MirrorContext, sideError } from "./mirror-context.ts";
+import type { SourceTopic } from "./mirror-source.ts";
+import { mirrorQueues } from "./queue-mirror.ts";
+import { RuleMirror } from "./rule-mirror.ts";
+import { ShareMirror } from "./share-mirror.ts";
+import { createCopy } from "./target-topic.ts";
+import { TopicMirror } from "./topic-mirror.ts";
 
 /** A range usually has 1 MiB, and at most 3 MiB or one large batch. */
 const RANGES_MAX = 32;

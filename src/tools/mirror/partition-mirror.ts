@@ -1,16 +1,16 @@
-import { type QuireError, toQuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { prefixedTopic } from "../../base/queues/flow-link.js";
-import { featureRefusal } from "../../base/refusals.js";
-import { formatCount } from "../../base/text/format.js";
-import { isCompanion } from "../../base/topics/companion-topic.js";
-import { pause } from "../../base/waiting.js";
-import type { CopiedPartition, CopiedRange, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
-import type { CopyWriter } from "../../client/copy/copy-writer.js";
-import { jobsOf, usesJobFeatures, withRenamedLinks } from "../../core/broker/formats/copied-jobs.js";
-import { checkSameHistory, lostRecords } from "./check-same-history.js";
-import { at, type MirrorContext, sideError } from "./mirror-context.js";
-import { prepareHiddenJobs } from "./prepare-hidden-jobs.js";
+import { type QuireError, toQuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { prefixedTopic } from "../../base/queues/flow-link.ts";
+import { featureRefusal } from "../../base/refusals.ts";
+import { formatCount } from "../../base/text/format.ts";
+import { isCompanion } from "../../base/topics/companion-topic.ts";
+import { pause } from "../../base/waiting.ts";
+import type { CopiedPartition, CopiedRange, ReadCopyOptions, ReadRange } from "../../client/copy/copier.ts";
+import type { CopyWriter } from "../../client/copy/copy-writer.ts";
+import { jobsOf, usesJobFeatures, withRenamedLinks } from "../../core/broker/formats/copied-jobs.ts";
+import { checkSameHistory, lostRecords } from "./check-same-history.ts";
+import { at, type MirrorContext, sideError } from "./mirror-context.ts";
+import { prepareHiddenJobs } from "./prepare-hidden-jobs.ts";
 
 /** The time for which an idle partition waits for records. It then checks that nobody else has written to the copy. */
 const IDLE_MS = 30_000;

@@ -3,12 +3,12 @@
  * such a batch get its jobs.
  */
 
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import type { CopiedPartition, CopiedRange } from "../../client/copy/copier.js";
-import type { CopyWriter } from "../../client/copy/copy-writer.js";
-import { configureQueue } from "./configure-queue.js";
-import { at, type MirrorContext } from "./mirror-context.js";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import type { CopiedPartition, CopiedRange } from "../../client/copy/copier.ts";
+import type { CopyWriter } from "../../client/copy/copy-writer.ts";
+import { configureQueue } from "./configure-queue.ts";
+import { at, type MirrorContext } from "./mirror-context.ts";
 
 interface Partitions extends Readonly<Record<"source" | "copy", CopiedPartition>> {
   readonly writer: CopyWriter;

@@ -1,7 +1,7 @@
-import { isCompanion, targetOf } from "../../base/topics/companion-topic.js";
-import type { Quire } from "../../client/index.js";
-import { forEachLimited } from "../backup/for-each-limited.js";
-import { topicChoice } from "./topic-choice.js";
+import { isCompanion, targetOf } from "../../base/topics/companion-topic.ts";
+import type { Quire } from "../../client/index.ts";
+import { forEachLimited } from "../backup/for-each-limited.ts";
+import { topicChoice } from "./topic-choice.ts";
 
 const TOPICS_AT_ONCE = 16;
 

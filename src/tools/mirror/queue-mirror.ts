@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
-import { QuireError } from "../../base/errors.js";
-import type { QueueDescription } from "../../client/index.js";
-import { configureQueue } from "./configure-queue.js";
-import type { FollowedGroup } from "./copy-finished-jobs.js";
-import { queueSubject } from "./findings.js";
-import { at, attempt, type MirrorContext } from "./mirror-context.js";
-import { type Configured, copyJobs, TopicJobs } from "./topic-jobs.js";
-import type { TopicMirror } from "./topic-mirror.js";
+import { QuireError } from "../../base/errors.ts";
+import type { QueueDescription } from "../../client/index.ts";
+import { configureQueue } from "./configure-queue.ts";
+import type { FollowedGroup } from "./copy-finished-jobs.ts";
+import { queueSubject } from "./findings.ts";
+import { at, attempt, type MirrorContext } from "./mirror-context.ts";
+import { type Configured, copyJobs, TopicJobs } from "./topic-jobs.ts";
+import type { TopicMirror } from "./topic-mirror.ts";
 
 const DELETED =
   "was deleted in the source; " +

@@ -1,12 +1,12 @@
-import { QuireError } from "../../base/errors.js";
-import { features } from "../../base/feature-level.js";
-import { settingsForCopy } from "../../base/queues/copy-settings.js";
-import type { Quire } from "../../client/index.js";
-import { leftOutOfMirror } from "../state-kinds/left-out.js";
-import type { WithStateKinds } from "../state-kinds/state-kind.js";
-import { FinishedJobsReader } from "./finished-jobs.js";
-import { sideError } from "./mirror-context.js";
-import type { MirrorSource } from "./mirror-source.js";
+import { QuireError } from "../../base/errors.ts";
+import { features } from "../../base/feature-level.ts";
+import { settingsForCopy } from "../../base/queues/copy-settings.ts";
+import type { Quire } from "../../client/index.ts";
+import { leftOutOfMirror } from "../state-kinds/left-out.ts";
+import type { WithStateKinds } from "../state-kinds/state-kind.ts";
+import { FinishedJobsReader } from "./finished-jobs.ts";
+import { sideError } from "./mirror-context.ts";
+import type { MirrorSource } from "./mirror-source.ts";
 
 /** Returns a Quire cluster as the source of a mirror. */
 export function quireSource({

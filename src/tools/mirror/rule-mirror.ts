@@ -1,7 +1,7 @@
-import { parsePrincipal } from "../../base/access/principals.js";
-import { accessLimits } from "../../base/limits.js";
-import type { AccessRule } from "../../client/index.js";
-import { at, attempt, type MirrorContext } from "./mirror-context.js";
+import { parsePrincipal } from "../../base/access/principals.ts";
+import { accessLimits } from "../../base/limits.ts";
+import type { AccessRule } from "../../client/index.ts";
+import { at, attempt, type MirrorContext } from "./mirror-context.ts";
 
 const SUBJECT = "access rules";
 

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import { QuireError } from "../../base/errors.js";
-import { features } from "../../base/feature-level.js";
-import type { ShareGroupConfigs } from "../../client/backup/backup-calls.js";
-import { at, attempt, attemptWaivable, type MirrorContext } from "./mirror-context.js";
+import { QuireError } from "../../base/errors.ts";
+import { features } from "../../base/feature-level.ts";
+import type { ShareGroupConfigs } from "../../client/backup/backup-calls.ts";
+import { at, attempt, attemptWaivable, type MirrorContext } from "./mirror-context.ts";
 
 const SUBJECT = "share group ";
 

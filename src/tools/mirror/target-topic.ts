@@ -1,15 +1,15 @@
 /** Creates the copy of a topic, and keeps its partitions and settings like those of the source. */
 
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { plural } from "../../base/text/format.js";
-import { compactionOf } from "../../base/topics/cleanup.js";
-import { type GrowthStep, growthSteps, lacksFences } from "../../base/topics/growth-steps.js";
-import { isTieringRefused, withActiveTiering, withoutTiering } from "../../base/topics/tiering.js";
-import { topicSettingRows } from "../../base/topics/topic-settings.js";
-import type { Topic, TopicDescription, TopicSettings } from "../../client/index.js";
-import { at, hasReason, type MirrorContext } from "./mirror-context.js";
-import type { SourceTopic } from "./mirror-source.js";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { plural } from "../../base/text/format.ts";
+import { compactionOf } from "../../base/topics/cleanup.ts";
+import { type GrowthStep, growthSteps, lacksFences } from "../../base/topics/growth-steps.ts";
+import { isTieringRefused, withActiveTiering, withoutTiering } from "../../base/topics/tiering.ts";
+import { topicSettingRows } from "../../base/topics/topic-settings.ts";
+import type { Topic, TopicDescription, TopicSettings } from "../../client/index.ts";
+import { at, hasReason, type MirrorContext } from "./mirror-context.ts";
+import type { SourceTopic } from "./mirror-source.ts";
 
 export const NOT_TIERED = "the target has no object store, so the copy keeps the whole history on its disks";
 

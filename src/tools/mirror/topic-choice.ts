@@ -1,8 +1,8 @@
 /** Decides which topics and groups a mirror copies, and under which names. */
 
-import { matcher } from "../../base/algorithms/matcher.js";
-import { QuireError } from "../../base/errors.js";
-import { COMPANION_GROUP, targetOf } from "../../base/topics/companion-topic.js";
+import { matcher } from "../../base/algorithms/matcher.ts";
+import { QuireError } from "../../base/errors.ts";
+import { COMPANION_GROUP, targetOf } from "../../base/topics/companion-topic.ts";
 
 export interface ChoiceFlags {
   /** Names, or patterns in which `*` matches any characters. */

@@ -5,11 +5,11 @@
  * writes the finished jobs. A child that counts as done therefore has its end in the copy, or its parent has, even if
  * the source had forgotten the child. The cursors of details are only in memory, and only save work.
  */
-import { QuireError } from "../../base/errors.js";
-import { copyFinishedJobs, type FollowedGroup, type ProgressBound } from "./copy-finished-jobs.js";
-import type { MirrorContext } from "./mirror-context.js";
-import type { PartitionMirror } from "./partition-mirror.js";
-import type { TopicMirror } from "./topic-mirror.js";
+import { QuireError } from "../../base/errors.ts";
+import { copyFinishedJobs, type FollowedGroup, type ProgressBound } from "./copy-finished-jobs.ts";
+import type { MirrorContext } from "./mirror-context.ts";
+import type { PartitionMirror } from "./partition-mirror.ts";
+import type { TopicMirror } from "./topic-mirror.ts";
 
 export interface Configured {
   readonly followed: ReadonlyMap<string, FollowedGroup>;

@@ -1,19 +1,19 @@
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { compactionOf } from "../../base/topics/cleanup.js";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { compactionOf } from "../../base/topics/cleanup.ts";
 import {
   COMPACTED_WITHOUT_FENCES,
   type GrowthStep,
   lacksFences,
   WITHOUT_FENCES,
-} from "../../base/topics/growth-steps.js";
-import { isTieringRefused, withoutTiering } from "../../base/topics/tiering.js";
-import type { TopicDescription } from "../../client/index.js";
-import { DetailsMirror } from "./details-mirror.js";
-import { at, hasReason, type MirrorContext } from "./mirror-context.js";
-import type { SourceTopic } from "./mirror-source.js";
-import { PartitionMirror } from "./partition-mirror.js";
-import { changedSettings, checkPrepared, NOT_TIERED, settingsAtLevel, stepsOfCopy } from "./target-topic.js";
+} from "../../base/topics/growth-steps.ts";
+import { isTieringRefused, withoutTiering } from "../../base/topics/tiering.ts";
+import type { TopicDescription } from "../../client/index.ts";
+import { DetailsMirror } from "./details-mirror.ts";
+import { at, hasReason, type MirrorContext } from "./mirror-context.ts";
+import type { SourceTopic } from "./mirror-source.ts";
+import { PartitionMirror } from "./partition-mirror.ts";
+import { changedSettings, checkPrepared, NOT_TIERED, settingsAtLevel, stepsOfCopy } from "./target-topic.ts";
 
 /** The number of partitions that are opened at the same time. */
 const OPENED_AT_ONCE = 32;

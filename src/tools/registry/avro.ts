@@ -1,6 +1,6 @@
 /** Avro as JSON text. A union shows its value, bytes are base64, and longs and decimals keep all their digits. */
 import avro from "avsc";
-import type { Schema } from "./fetch-schema.js";
+import type { Schema } from "./fetch-schema.ts";
 
 /** Items of zero bytes let a few bytes stand for any number of values. */
 const TEXT_LENGTH_MAX = 16 * 2 ** 20;

@@ -1,10 +1,10 @@
 /** Requests to a registry with Confluent's API, such as Karapace. */
 import { unescape as unescapeText } from "node:querystring";
-import { QuireError } from "../../base/errors.js";
-import { isJsonObject } from "../../base/is-json-object.js";
-import { MIB } from "../../base/limits.js";
-import type { Clock } from "../../base/ports.js";
-import { shown } from "../../base/shown.js";
+import { QuireError } from "../../base/errors.ts";
+import { isJsonObject } from "../../base/is-json-object.ts";
+import { MIB } from "../../base/limits.ts";
+import type { Clock } from "../../base/ports.ts";
+import { shown } from "../../base/shown.ts";
 
 export interface RegistryAddress {
   readonly url: string;

@@ -1,6 +1,6 @@
 /** Protobuf as JSON text. Fields have the names of the schema, 64-bit numbers are strings, and bytes are base64. */
 import protobuf from "protobufjs";
-import type { Schema } from "./fetch-schema.js";
+import type { Schema } from "./fetch-schema.ts";
 
 /** Registries know these files, so schemas import them without a reference. */
 const WELL_KNOWN = ["any", "duration", "empty", "field_mask", "struct", "timestamp", "wrappers"];

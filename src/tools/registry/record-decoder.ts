@@ -1,8 +1,8 @@
 import { isUtf8 } from "node:buffer";
-import { QuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { shortened } from "../../base/shown.js";
-import { fetchSchema, type RegistryAddress, type Schema } from "./fetch-schema.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { shortened } from "../../base/shown.ts";
+import { fetchSchema, type RegistryAddress, type Schema } from "./fetch-schema.ts";
 
 /** A key or value that names a schema. */
 export type Decoded = { readonly schemaId: number } & (
@@ -108,9 +108,9 @@ export class RecordDecoder {
 async function compile(schema: Schema): Promise<Known> {
   switch (schema.type) {
     case "AVRO":
-      return { format: "Avro", decode: (await import("./avro.js")).avroDecoder(schema) };
+      return { format: "Avro", decode: (await import("./avro.ts")).avroDecoder(schema) };
     case "PROTOBUF":
-      return { format: "Protobuf", decode: (await import("./protobuf.js")).protobufDecoder(schema) };
+      return { format: "Protobuf", decode: (await import("./protobuf.ts")).protobufDecoder(schema) };
     case "JSON":
       return { format: "JSON Schema", decode: jsonText };
     default:

@@ -1,15 +1,15 @@
 /** The kinds of state that decide who may do what. */
 
 import { isDeepStrictEqual } from "node:util";
-import type { Quota } from "../../base/access/access.js";
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { namedThings } from "../../base/text/named-things.js";
-import type { UserDescription } from "../../client/index.js";
-import { quotas, rules, users } from "../cluster-file/sections/access.js";
-import { deadLetterRoutes, hiddenAuthors, suspendedIn } from "./authored-routes.js";
-import { accessOf } from "./searches.js";
-import type { MirrorView, RestoreView, StateKind } from "./state-kind.js";
+import type { Quota } from "../../base/access/access.ts";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { namedThings } from "../../base/text/named-things.ts";
+import type { UserDescription } from "../../client/index.ts";
+import { quotas, rules, users } from "../cluster-file/sections/access.ts";
+import { deadLetterRoutes, hiddenAuthors, suspendedIn } from "./authored-routes.ts";
+import { accessOf } from "./searches.ts";
+import type { MirrorView, RestoreView, StateKind } from "./state-kind.ts";
 
 async function keptAccess({ quire: { security }, plan: { access: saved } }: RestoreView): Promise<string[]> {
   if (saved === undefined) return [];

@@ -1,10 +1,10 @@
 /** Names the routes that have authors, for the commands that copy them. */
 
-import { allows } from "../../base/access/access.js";
-import type { Authorship, WithAuthorship } from "../../base/access/authors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { namedThings } from "../../base/text/named-things.js";
-import type { Quire } from "../../client/index.js";
+import { allows } from "../../base/access/access.ts";
+import type { Authorship, WithAuthorship } from "../../base/access/authors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { namedThings } from "../../base/text/named-things.ts";
+import type { Quire } from "../../client/index.ts";
 
 export interface NamedRoute {
   readonly title: string;

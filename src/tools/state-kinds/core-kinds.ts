@@ -1,4 +1,4 @@
-import { access, authors, secrets } from "./access-kinds.js";
+import { access, authors, secrets } from "./access-kinds.ts";
 import {
   abandonment,
   counters,
@@ -9,9 +9,9 @@ import {
   queueGroups,
   schedules,
   shareConfigs,
-} from "./queue-kinds.js";
-import type { StateKind } from "./state-kind.js";
-import { cluster, consumerGroups, origins, producers, records, schemas, topics, transactions } from "./topic-kinds.js";
+} from "./queue-kinds.ts";
+import type { StateKind } from "./state-kind.ts";
+import { cluster, consumerGroups, origins, producers, records, schemas, topics, transactions } from "./topic-kinds.ts";
 
 /** The kinds that belong to no protocol, in the order of the commands' messages and of the manual. */
 export const coreKinds: readonly StateKind[] = [

@@ -2,13 +2,13 @@
  * Names the state that a backup, a restore, a mirror or an export leaves out, in the order of the kinds. Topics that
  * were not chosen are not named.
  */
-import type { Quire } from "../../client/index.js";
-import { missingParts } from "../backup/backup-part.js";
-import type { Manifest } from "../backup/manifest.js";
-import type { RestoreChoices, RestorePlan } from "../backup/restore-plan.js";
-import type { TopicChoice } from "../mirror/topic-choice.js";
-import { findLeftOut, hiddenFromUser } from "./searches.js";
-import type { BackupView, ExportView, MirrorView, StateKind, WithStateKinds } from "./state-kind.js";
+import type { Quire } from "../../client/index.ts";
+import { missingParts } from "../backup/backup-part.ts";
+import type { Manifest } from "../backup/manifest.ts";
+import type { RestoreChoices, RestorePlan } from "../backup/restore-plan.ts";
+import type { TopicChoice } from "../mirror/topic-choice.ts";
+import { findLeftOut, hiddenFromUser } from "./searches.ts";
+import type { BackupView, ExportView, MirrorView, StateKind, WithStateKinds } from "./state-kind.ts";
 
 const HIDDEN = "hidden topics and groups";
 

@@ -1,17 +1,17 @@
 /** The kinds of state of queue groups, share groups and schedules. */
 
 import { isDeepStrictEqual } from "node:util";
-import { features, supports } from "../../base/feature-level.js";
-import { ifGiven } from "../../base/if-given.js";
-import { namedThings } from "../../base/text/named-things.js";
-import type { TopicPoint } from "../backup/restore-point.js";
-import { queueGroups as queueGroupsSection } from "../cluster-file/sections/queue-groups.js";
-import { schedules as schedulesSection } from "../cluster-file/sections/schedules.js";
-import { shareGroups as shareGroupsSection } from "../cluster-file/sections/share-groups.js";
-import { deadLetterRoutes, scheduleRoutes } from "./authored-routes.js";
-import { namedQueues } from "./searches.js";
-import type { BackupView, MirrorView, StateKind } from "./state-kind.js";
-import { NO_DEFINITION } from "./topic-kinds.js";
+import { features, supports } from "../../base/feature-level.ts";
+import { ifGiven } from "../../base/if-given.ts";
+import { namedThings } from "../../base/text/named-things.ts";
+import type { TopicPoint } from "../backup/restore-point.ts";
+import { queueGroups as queueGroupsSection } from "../cluster-file/sections/queue-groups.ts";
+import { schedules as schedulesSection } from "../cluster-file/sections/schedules.ts";
+import { shareGroups as shareGroupsSection } from "../cluster-file/sections/share-groups.ts";
+import { deadLetterRoutes, scheduleRoutes } from "./authored-routes.ts";
+import { namedQueues } from "./searches.ts";
+import type { BackupView, MirrorView, StateKind } from "./state-kind.ts";
+import { NO_DEFINITION } from "./topic-kinds.ts";
 
 const savedQueues = ({ name: topic, queues, amqpQueues = [] }: TopicPoint) =>
   queues.map(({ group }) => ({

@@ -1,11 +1,11 @@
 /** The searches that several kinds of state, or several commands, share. */
 
-import { allows } from "../../base/access/access.js";
-import { QuireError } from "../../base/errors.js";
-import { features, supports } from "../../base/feature-level.js";
-import { namedThings } from "../../base/text/named-things.js";
-import { scopedTitle } from "../../base/topics/display-name.js";
-import type { QueueDescription, Quire } from "../../client/index.js";
+import { allows } from "../../base/access/access.ts";
+import { QuireError } from "../../base/errors.ts";
+import { features, supports } from "../../base/feature-level.ts";
+import { namedThings } from "../../base/text/named-things.ts";
+import { scopedTitle } from "../../base/topics/display-name.ts";
+import type { QueueDescription, Quire } from "../../client/index.ts";
 
 /** The kinds of state, each with a search that returns texts for what exists of it. */
 type Searches = Readonly<Record<string, () => Promise<readonly string[]>>>;

@@ -2,14 +2,14 @@
  * Declares a kind of stored state, and what a backup, a mirror and an export do with it. `installed/state-kinds.ts`
  * lists all kinds.
  */
-import type { QueueDescription, Quire, TopicDescription } from "../../client/index.js";
-import type { BackupPart } from "../backup/backup-part.js";
-import type { Manifest } from "../backup/manifest.js";
-import type { RestoreChoices, RestorePlan } from "../backup/restore-plan.js";
-import type { TopicPoint } from "../backup/restore-point.js";
-import type { Section } from "../cluster-file/sections/section.js";
-import type { TopicChoice } from "../mirror/topic-choice.js";
-import type { NamedRoute } from "./authored-routes.js";
+import type { QueueDescription, Quire, TopicDescription } from "../../client/index.ts";
+import type { BackupPart } from "../backup/backup-part.ts";
+import type { Manifest } from "../backup/manifest.ts";
+import type { RestoreChoices, RestorePlan } from "../backup/restore-plan.ts";
+import type { TopicPoint } from "../backup/restore-point.ts";
+import type { Section } from "../cluster-file/sections/section.ts";
+import type { TopicChoice } from "../mirror/topic-choice.ts";
+import type { NamedRoute } from "./authored-routes.ts";
 
 export interface StateKind {
   /** A plural noun. If a search fails, the command prints "any NAME, which could not be listed". */

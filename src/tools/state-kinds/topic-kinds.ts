@@ -1,10 +1,10 @@
 /** The kinds of state around topics and their records. */
-import { namedThings } from "../../base/text/named-things.js";
-import { SCHEMAS_TOPIC } from "../../base/topics/schemas-topic.js";
-import type { Quire } from "../../client/index.js";
-import { placesOf } from "../backup/capture.js";
-import { topics as topicsSection } from "../cluster-file/sections/topics.js";
-import type { StateKind } from "./state-kind.js";
+import { namedThings } from "../../base/text/named-things.ts";
+import { SCHEMAS_TOPIC } from "../../base/topics/schemas-topic.ts";
+import type { Quire } from "../../client/index.ts";
+import { placesOf } from "../backup/capture.ts";
+import { topics as topicsSection } from "../cluster-file/sections/topics.ts";
+import type { StateKind } from "./state-kind.ts";
 
 export const NO_DEFINITION = {
   omitted: "",

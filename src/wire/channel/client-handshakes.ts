@@ -1,9 +1,9 @@
 import { isIP, type Socket } from "node:net";
 import { connect, type TLSSocket } from "node:tls";
-import type { QuireError } from "../../base/errors.js";
-import type { ChannelTls } from "../transport.js";
-import { type ClientTls, loadClientTls } from "./client-tls.js";
-import { certificateRefused, explainTlsError } from "./tls-failure.js";
+import type { QuireError } from "../../base/errors.ts";
+import type { ChannelTls } from "../transport.ts";
+import { type ClientTls, loadClientTls } from "./client-tls.ts";
+import { certificateRefused, explainTlsError } from "./tls-failure.ts";
 
 const HANDSHAKE_MS = 10_000;
 

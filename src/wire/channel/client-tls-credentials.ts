@@ -1,5 +1,5 @@
 import { CallCredentials, ChannelCredentials, type experimental } from "@grpc/grpc-js";
-import type { ClientHandshakes } from "./client-handshakes.js";
+import type { ClientHandshakes } from "./client-handshakes.ts";
 
 /**
  * Lets grpc-js use `ClientHandshakes`. Its own credentials would not read their files for each connection, and would

@@ -1,5 +1,5 @@
 /** The errors of `Channel.ready`. */
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 
 export const unreachable = (address: string, why: string): QuireError =>
   new QuireError("BROKER_UNREACHABLE", `broker at ${address} cannot be reached: ${why}`, { details: { address } });

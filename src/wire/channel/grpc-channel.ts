@@ -1,12 +1,12 @@
 import * as grpc from "@grpc/grpc-js";
-import { systemClock } from "../../base/system-ports.js";
-import { DESTROY_SOCKETS_MS } from "../channel-options.js";
-import { channelCredentials } from "../credentials.js";
-import type { Channel, Dial } from "../transport.js";
-import { abortableSockets } from "./abortable-sockets.js";
-import { ClientHandshakes } from "./client-handshakes.js";
-import { ClientTlsCredentials } from "./client-tls-credentials.js";
-import { channelClosed, unreachable } from "./connect-errors.js";
+import { systemClock } from "../../base/system-ports.ts";
+import { DESTROY_SOCKETS_MS } from "../channel-options.ts";
+import { channelCredentials } from "../credentials.ts";
+import type { Channel, Dial } from "../transport.ts";
+import { abortableSockets } from "./abortable-sockets.ts";
+import { ClientHandshakes } from "./client-handshakes.ts";
+import { ClientTlsCredentials } from "./client-tls-credentials.ts";
+import { channelClosed, unreachable } from "./connect-errors.ts";
 
 const { READY, SHUTDOWN, TRANSIENT_FAILURE } = grpc.connectivityState;
 

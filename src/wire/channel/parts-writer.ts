@@ -1,7 +1,7 @@
 /** Sends the messages of a client's stream without a copy. */
 import type { Writable } from "node:stream";
-import { KIB } from "../../base/limits.js";
-import { PREFIX_BYTES } from "../channel-options.js";
+import { KIB } from "../../base/limits.ts";
+import { PREFIX_BYTES } from "../channel-options.ts";
 
 /** Below this size, a copy behind the prefix costs less than a further write. */
 const JOINED_BYTES_MAX = 4 * KIB;

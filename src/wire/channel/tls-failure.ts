@@ -1,7 +1,7 @@
 /** Explains why a client could not establish TLS with a broker. */
 import { X509Certificate } from "node:crypto";
-import { QuireError } from "../../base/errors.js";
-import { systemClock } from "../../base/system-ports.js";
+import { QuireError } from "../../base/errors.ts";
+import { systemClock } from "../../base/system-ports.ts";
 
 /** The values of `details.problem` in an error TLS_FAILED. */
 export type TlsProblem =

@@ -2,11 +2,11 @@
  * The decoders of the requests with records that are not encoded as a batch. They can have a million records, and a
  * generated decoder makes two objects of each.
  */
-import type { AppendRecordMessage, AppendRequest, TransactRequest } from "../generated/messages.js";
-import { ProtoReader } from "../protobuf/proto-reader.js";
-import { bytesField, varintField } from "../protobuf/tags.js";
-import { readJobOptions } from "./job-codec.js";
-import { readHeader } from "./records-codec.js";
+import type { AppendRecordMessage, AppendRequest, TransactRequest } from "../generated/messages.ts";
+import { ProtoReader } from "../protobuf/proto-reader.ts";
+import { bytesField, varintField } from "../protobuf/tags.ts";
+import { readJobOptions } from "./job-codec.ts";
+import { readHeader } from "./records-codec.ts";
 
 type Draft<Message> = { -readonly [Key in keyof Message]: Message[Key] };
 type TopicRecords = TransactRequest["topics"][number];

@@ -6,10 +6,10 @@ import type {
   PositionMessage,
   RecordBatch,
   StatusMessage,
-} from "../messages/messages.js";
-import type { ProtoReader } from "../protobuf/proto-reader.js";
-import type { Sink } from "../protobuf/proto-writer.js";
-import { bytesField, fixed32Field, varintField } from "../protobuf/tags.js";
+} from "../messages/messages.ts";
+import type { ProtoReader } from "../protobuf/proto-reader.ts";
+import type { Sink } from "../protobuf/proto-writer.ts";
+import { bytesField, fixed32Field, varintField } from "../protobuf/tags.ts";
 
 const Batch = {
   baseOffset: varintField(1),

@@ -1,11 +1,11 @@
 /** The encoder of `ConsumeResponse` (group.proto). Its records are encoded like those of `FollowResponse`. */
-import { assert } from "../../base/assert.js";
-import type { ConsumePositionMessage } from "../generated/messages.js";
-import type { ConsumeResponse } from "../messages/consume-response.js";
-import type { Init } from "../messages/messages.js";
-import { encode, type Sink } from "../protobuf/proto-writer.js";
-import { bytesField, varintField } from "../protobuf/tags.js";
-import { writeThrottle } from "./throttle.js";
+import { assert } from "../../base/assert.ts";
+import type { ConsumePositionMessage } from "../generated/messages.ts";
+import type { ConsumeResponse } from "../messages/consume-response.ts";
+import type { Init } from "../messages/messages.ts";
+import { encode, type Sink } from "../protobuf/proto-writer.ts";
+import { bytesField, varintField } from "../protobuf/tags.ts";
+import { writeThrottle } from "./throttle.ts";
 
 const Response = {
   position: bytesField(2),

@@ -1,5 +1,5 @@
-import { ProtoReader } from "../protobuf/proto-reader.js";
-import { RecordField, RecordsCursor } from "./records-codec.js";
+import { ProtoReader } from "../protobuf/proto-reader.ts";
+import { RecordField, RecordsCursor } from "./records-codec.ts";
 
 /**
  * Sets the timestamp deltas in a `Records` message to 0. Each varint keeps its length, which protobuf allows, so no

@@ -5,13 +5,13 @@ import type {
   Init,
   PartitionLeaderMessage,
   RecordBatch,
-} from "../messages/messages.js";
-import type { Codec } from "../method.js";
-import { ProtoReader } from "../protobuf/proto-reader.js";
-import { encode, type Sink } from "../protobuf/proto-writer.js";
-import { bytesField, varintField } from "../protobuf/tags.js";
-import { readBatch, readLeader, writeBatch, writeLeader } from "./batch-codec.js";
-import { readFilter, writeFilter } from "./filter-codec.js";
+} from "../messages/messages.ts";
+import type { Codec } from "../method.ts";
+import { ProtoReader } from "../protobuf/proto-reader.ts";
+import { encode, type Sink } from "../protobuf/proto-writer.ts";
+import { bytesField, varintField } from "../protobuf/tags.ts";
+import { readBatch, readLeader, writeBatch, writeLeader } from "./batch-codec.ts";
+import { readFilter, writeFilter } from "./filter-codec.ts";
 
 const Request = {
   topic: bytesField(1),

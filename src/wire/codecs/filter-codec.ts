@@ -2,10 +2,10 @@
  * The message `Filter` within hand-written codecs. A `Filter` of `base/filters` is a valid message, and `normalFilter`
  * converts a message to it.
  */
-import type { FilterMessage, Init } from "../messages/messages.js";
-import type { ProtoReader } from "../protobuf/proto-reader.js";
-import type { Sink } from "../protobuf/proto-writer.js";
-import { bytesField } from "../protobuf/tags.js";
+import type { FilterMessage, Init } from "../messages/messages.ts";
+import type { ProtoReader } from "../protobuf/proto-reader.ts";
+import type { Sink } from "../protobuf/proto-writer.ts";
+import { bytesField } from "../protobuf/tags.ts";
 
 const Field = { key: bytesField(1), separator: bytesField(2), where: bytesField(3) } as const;
 

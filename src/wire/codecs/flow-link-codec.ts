@@ -1,9 +1,9 @@
 /** The codec of `FlowLink`, which is part of `JobOptions`. */
-import { type FlowLink, type FlowRelative, flowLimits } from "../../base/queues/flow-link.js";
-import type { Init } from "../messages/messages.js";
-import type { ProtoReader } from "../protobuf/proto-reader.js";
-import type { Sink } from "../protobuf/proto-writer.js";
-import { bytesField, varintField } from "../protobuf/tags.js";
+import { type FlowLink, type FlowRelative, flowLimits } from "../../base/queues/flow-link.ts";
+import type { Init } from "../messages/messages.ts";
+import type { ProtoReader } from "../protobuf/proto-reader.ts";
+import type { Sink } from "../protobuf/proto-writer.ts";
+import { bytesField, varintField } from "../protobuf/tags.ts";
 
 const Link = {
   flowId: bytesField(1),

@@ -2,15 +2,15 @@
  * The encoder of `FollowResponse` (fetch.proto). The body of a batch is converted to its field `records` once, and then
  * serves every stream that follows the partition.
  */
-import { assert } from "../../base/assert.js";
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import type { FollowResponse } from "../messages/follow-response.js";
-import type { Header, Init } from "../messages/messages.js";
-import { encode, type Sink, varintSize, writeVarint } from "../protobuf/proto-writer.js";
-import { bytesField, varintField } from "../protobuf/tags.js";
-import { fieldSize, HeaderField, RecordsCursor } from "./records-codec.js";
-import { writeThrottle } from "./throttle.js";
+import { assert } from "../../base/assert.ts";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import type { FollowResponse } from "../messages/follow-response.ts";
+import type { Header, Init } from "../messages/messages.ts";
+import { encode, type Sink, varintSize, writeVarint } from "../protobuf/proto-writer.ts";
+import { bytesField, varintField } from "../protobuf/tags.ts";
+import { fieldSize, HeaderField, RecordsCursor } from "./records-codec.ts";
+import { writeThrottle } from "./throttle.ts";
 
 const Response = {
   records: bytesField(1),

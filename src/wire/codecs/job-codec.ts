@@ -1,10 +1,10 @@
 /** The codecs of `BatchJob` and `Duplicate`, which travel with batches and their results. */
-import type { BatchJob, Duplicate, JobOptions, OriginalPlace } from "../../base/queues/job-options.js";
-import type { Init } from "../messages/messages.js";
-import type { ProtoReader } from "../protobuf/proto-reader.js";
-import type { Sink } from "../protobuf/proto-writer.js";
-import { bytesField, fixed32Field, varintField } from "../protobuf/tags.js";
-import { readFlowLink, writeFlowLink } from "./flow-link-codec.js";
+import type { BatchJob, Duplicate, JobOptions, OriginalPlace } from "../../base/queues/job-options.ts";
+import type { Init } from "../messages/messages.ts";
+import type { ProtoReader } from "../protobuf/proto-reader.ts";
+import type { Sink } from "../protobuf/proto-writer.ts";
+import { bytesField, fixed32Field, varintField } from "../protobuf/tags.ts";
+import { readFlowLink, writeFlowLink } from "./flow-link-codec.ts";
 
 const Job = { position: varintField(1), keyHash: fixed32Field(2), options: bytesField(3) } as const;
 const Options = {

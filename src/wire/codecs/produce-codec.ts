@@ -1,5 +1,5 @@
-import type { Throttle } from "../../base/access/access.js";
-import type { BatchJob, Duplicate } from "../../base/queues/job-options.js";
+import type { Throttle } from "../../base/access/access.ts";
+import type { BatchJob, Duplicate } from "../../base/queues/job-options.ts";
 import type {
   Init,
   PartitionLeaderMessage,
@@ -9,14 +9,14 @@ import type {
   ProduceResult,
   RecordBatch,
   StatusMessage,
-} from "../messages/messages.js";
-import type { Codec } from "../method.js";
-import { ProtoReader } from "../protobuf/proto-reader.js";
-import { encode, type Sink } from "../protobuf/proto-writer.js";
-import { bytesField, varintField } from "../protobuf/tags.js";
-import { readBatch, readLeader, readStatus, writeBatch, writeLeader, writeStatus } from "./batch-codec.js";
-import { readBatchJob, readDuplicate, writeBatchJob, writeDuplicate } from "./job-codec.js";
-import { readThrottle, writeThrottle } from "./throttle.js";
+} from "../messages/messages.ts";
+import type { Codec } from "../method.ts";
+import { ProtoReader } from "../protobuf/proto-reader.ts";
+import { encode, type Sink } from "../protobuf/proto-writer.ts";
+import { bytesField, varintField } from "../protobuf/tags.ts";
+import { readBatch, readLeader, readStatus, writeBatch, writeLeader, writeStatus } from "./batch-codec.ts";
+import { readBatchJob, readDuplicate, writeBatchJob, writeDuplicate } from "./job-codec.ts";
+import { readThrottle, writeThrottle } from "./throttle.ts";
 
 const Request = { batches: bytesField(1) } as const;
 const Batch = {

@@ -6,14 +6,14 @@
  * Records are written into one growing buffer and read with a cursor, without an object for each record.
  */
 
-import { QuireError } from "../../base/errors.js";
-import { KIB, limits } from "../../base/limits.js";
-import { ownBuffer } from "../../base/own-buffer.js";
-import { shortTextBytes, writeShortText } from "../../base/text/short-text.js";
-import type { Header } from "../messages/messages.js";
-import { ProtoReader } from "../protobuf/proto-reader.js";
-import { varintSize, writeVarint } from "../protobuf/proto-writer.js";
-import { bytesField, varintField } from "../protobuf/tags.js";
+import { QuireError } from "../../base/errors.ts";
+import { KIB, limits } from "../../base/limits.ts";
+import { ownBuffer } from "../../base/own-buffer.ts";
+import { shortTextBytes, writeShortText } from "../../base/text/short-text.ts";
+import type { Header } from "../messages/messages.ts";
+import { ProtoReader } from "../protobuf/proto-reader.ts";
+import { varintSize, writeVarint } from "../protobuf/proto-writer.ts";
+import { bytesField, varintField } from "../protobuf/tags.ts";
 
 export const RECORD = bytesField(1);
 export const RecordField = {

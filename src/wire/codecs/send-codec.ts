@@ -1,13 +1,13 @@
 /** The broker's half of the codecs of `Send`. Its messages can have one record each, or a hundred thousand. */
-import type { AppendRecordMessage, SendRequest, SendResponse } from "../generated/messages.js";
-import type { Init } from "../messages/messages.js";
-import { ProtoReader } from "../protobuf/proto-reader.js";
-import { encode, type Sink } from "../protobuf/proto-writer.js";
-import { bytesField, varintField } from "../protobuf/tags.js";
-import { readRecord } from "./append-codec.js";
-import { writeStatus } from "./batch-codec.js";
-import { writeOriginal } from "./job-codec.js";
-import { writeThrottle } from "./throttle.js";
+import type { AppendRecordMessage, SendRequest, SendResponse } from "../generated/messages.ts";
+import type { Init } from "../messages/messages.ts";
+import { ProtoReader } from "../protobuf/proto-reader.ts";
+import { encode, type Sink } from "../protobuf/proto-writer.ts";
+import { bytesField, varintField } from "../protobuf/tags.ts";
+import { readRecord } from "./append-codec.ts";
+import { writeStatus } from "./batch-codec.ts";
+import { writeOriginal } from "./job-codec.ts";
+import { writeThrottle } from "./throttle.ts";
 
 const Request = {
   topic: bytesField(1),

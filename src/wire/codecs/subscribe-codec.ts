@@ -1,4 +1,4 @@
-import type { Throttle } from "../../base/access/access.js";
+import type { Throttle } from "../../base/access/access.ts";
 import type {
   FilterMessage,
   Init,
@@ -13,11 +13,11 @@ import type {
   SubscribeRequest,
   SubscribeResponse,
   SubscribeStarted,
-} from "../messages/messages.js";
-import type { Codec } from "../method.js";
-import { ProtoReader } from "../protobuf/proto-reader.js";
-import { encode, type Sink } from "../protobuf/proto-writer.js";
-import { bytesField, varintField } from "../protobuf/tags.js";
+} from "../messages/messages.ts";
+import type { Codec } from "../method.ts";
+import { ProtoReader } from "../protobuf/proto-reader.ts";
+import { encode, type Sink } from "../protobuf/proto-writer.ts";
+import { bytesField, varintField } from "../protobuf/tags.ts";
 import {
   readBatch,
   readLeader,
@@ -27,9 +27,9 @@ import {
   writeLeader,
   writePosition,
   writeStatus,
-} from "./batch-codec.js";
-import { readFilter, writeFilter } from "./filter-codec.js";
-import { readThrottle, writeThrottle } from "./throttle.js";
+} from "./batch-codec.ts";
+import { readFilter, writeFilter } from "./filter-codec.ts";
+import { readThrottle, writeThrottle } from "./throttle.ts";
 
 const Request = {
   add: bytesField(1),

@@ -3,11 +3,11 @@
  * response headers for whole calls.
  */
 import { Metadata } from "@grpc/grpc-js";
-import type { Throttle } from "../../base/access/access.js";
-import type { Init } from "../messages/messages.js";
-import type { ProtoReader } from "../protobuf/proto-reader.js";
-import type { Sink } from "../protobuf/proto-writer.js";
-import { bytesField, varintField } from "../protobuf/tags.js";
+import type { Throttle } from "../../base/access/access.ts";
+import type { Init } from "../messages/messages.ts";
+import type { ProtoReader } from "../protobuf/proto-reader.ts";
+import type { Sink } from "../protobuf/proto-writer.ts";
+import { bytesField, varintField } from "../protobuf/tags.ts";
 
 const Field = { quota: bytesField(1), limit: varintField(2), delayMs: varintField(3) } as const;
 const Header = {

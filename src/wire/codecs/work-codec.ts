@@ -3,23 +3,23 @@
  * for each of them.
  */
 
-import { queueLimits } from "../../base/limits.js";
-import { PackedResults, viewOf } from "../../base/queues/packed-results.js";
+import { queueLimits } from "../../base/limits.ts";
+import { PackedResults, viewOf } from "../../base/queues/packed-results.ts";
 import type {
   LeasedJobsMessage,
   LeaseMessage,
   SettlementResultMessage,
   WorkOpenMessage,
   WorkResponse,
-} from "../generated/messages.js";
-import type { Init } from "../messages/messages.js";
-import type { SettlementMessage, WorkRequest } from "../messages/work-messages.js";
-import type { Codec } from "../method.js";
-import { ProtoReader } from "../protobuf/proto-reader.js";
-import { encode, type Sink, varintSize, writeVarint } from "../protobuf/proto-writer.js";
-import { bytesField, fixed64Field, isList, varintField } from "../protobuf/tags.js";
-import { readLeader, readStatus, writeLeader, writeStatus } from "./batch-codec.js";
-import { readThrottle, writeThrottle } from "./throttle.js";
+} from "../generated/messages.ts";
+import type { Init } from "../messages/messages.ts";
+import type { SettlementMessage, WorkRequest } from "../messages/work-messages.ts";
+import type { Codec } from "../method.ts";
+import { ProtoReader } from "../protobuf/proto-reader.ts";
+import { encode, type Sink, varintSize, writeVarint } from "../protobuf/proto-writer.ts";
+import { bytesField, fixed64Field, isList, varintField } from "../protobuf/tags.ts";
+import { readLeader, readStatus, writeLeader, writeStatus } from "./batch-codec.ts";
+import { readThrottle, writeThrottle } from "./throttle.ts";
 
 /** A message while it is read. */
 type Draft<Message> = {

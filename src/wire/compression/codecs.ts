@@ -3,13 +3,13 @@
  * blocks the event loop for milliseconds.
  */
 import zlib from "node:zlib";
-import { MIB } from "../../base/limits.js";
-import { Compression, type CompressionName } from "../../base/records/record-batch.js";
-import { importPackage } from "./import-package.js";
-import { lz4FrameBytes } from "./lz4-frame.js";
-import { compressLz4, uncompressLz4 } from "./portable-lz4.js";
-import { zstdFrames } from "./zstd-frames.js";
-import { loadWasmCompress, uncompressWithWasm } from "./zstd-wasm.js";
+import { MIB } from "../../base/limits.ts";
+import { Compression, type CompressionName } from "../../base/records/record-batch.ts";
+import { importPackage } from "./import-package.ts";
+import { lz4FrameBytes } from "./lz4-frame.ts";
+import { compressLz4, uncompressLz4 } from "./portable-lz4.ts";
+import { zstdFrames } from "./zstd-frames.ts";
+import { loadWasmCompress, uncompressWithWasm } from "./zstd-wasm.ts";
 
 export interface Codec {
   compress(body: Buffer): Promise<Buffer>;

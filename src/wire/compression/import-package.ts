@@ -1,4 +1,4 @@
-import { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.ts";
 
 /**
  * Loads the package of a compression on first use, so that programs without this compression also run on platforms for

@@ -4,9 +4,9 @@
  * because batches have their own.
  */
 
-import { KIB } from "../../base/limits.js";
-import { zeroedBuffer } from "../../base/own-buffer.js";
-import { LZ4_UNCOMPRESSED, lz4FrameBytes, visitLz4Blocks } from "./lz4-frame.js";
+import { KIB } from "../../base/limits.ts";
+import { zeroedBuffer } from "../../base/own-buffer.ts";
+import { LZ4_UNCOMPRESSED, lz4FrameBytes, visitLz4Blocks } from "./lz4-frame.ts";
 
 /** The magic, the flags for independent blocks of 64 KiB, and the checksum of these flags. */
 const HEADER = Buffer.from("04224d18604082", "hex");

@@ -2,13 +2,13 @@
  * Codecs for small bodies. They run on the main thread, because a task in another thread costs more than such a body.
  */
 import zlib from "node:zlib";
-import type { KafkaCompression } from "../../base/records/kafka-batch.js";
-import { GZIP_LEVEL } from "./codecs.js";
-import { importPackage } from "./import-package.js";
-import { compressLz4, uncompressLz4 } from "./portable-lz4.js";
-import { blocksOf, statedSize } from "./snappy.js";
-import { zstdFrames } from "./zstd-frames.js";
-import { wasmLibrary } from "./zstd-wasm.js";
+import type { KafkaCompression } from "../../base/records/kafka-batch.ts";
+import { GZIP_LEVEL } from "./codecs.ts";
+import { importPackage } from "./import-package.ts";
+import { compressLz4, uncompressLz4 } from "./portable-lz4.ts";
+import { blocksOf, statedSize } from "./snappy.ts";
+import { zstdFrames } from "./zstd-frames.ts";
+import { wasmLibrary } from "./zstd-wasm.ts";
 
 type Name = Exclude<keyof typeof KafkaCompression, "none">;
 

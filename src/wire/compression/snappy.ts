@@ -2,8 +2,8 @@
  * Uncompresses the snappy of Kafka's clients: one raw block (librdkafka), or blocks in the framing of the Java library
  * xerial.
  */
-import { KIB } from "../../base/limits.js";
-import { importPackage } from "./import-package.js";
+import { KIB } from "../../base/limits.ts";
+import { importPackage } from "./import-package.ts";
 
 const XERIAL_MAGIC = Buffer.from("\x82SNAPPY\0", "latin1");
 /** The magic and two version numbers. */

@@ -1,6 +1,6 @@
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { codecName, loadUncompress } from "./codecs.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { codecName, loadUncompress } from "./codecs.ts";
 
 /**
  * Returns the records of a compressed batch, whose checksum the caller has verified. `name` describes the batch in

@@ -1,8 +1,8 @@
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { KafkaCompression } from "../../base/records/kafka-batch.js";
-import { loadUncompress } from "./codecs.js";
-import { uncompressSnappy } from "./snappy.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { KafkaCompression } from "../../base/records/kafka-batch.ts";
+import { loadUncompress } from "./codecs.ts";
+import { uncompressSnappy } from "./snappy.ts";
 
 const NAMES = ["none", "gzip", "snappy", "lz4", "zstd"] as const satisfies readonly (keyof typeof KafkaCompression)[];
 

@@ -1,5 +1,5 @@
 /** Finds the frames in Zstandard data and bounds their sizes, without uncompressing them (RFC 8878, section 3.1). */
-import { KIB } from "../../base/limits.js";
+import { KIB } from "../../base/limits.ts";
 
 const MAGIC = 0xfd2fb528;
 const SKIPPABLE_MAGIC = 0x184d2a5;

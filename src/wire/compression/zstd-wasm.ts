@@ -2,7 +2,7 @@
  * The reference implementation of zstd as WebAssembly, for releases of Node without zstd. It blocks the main thread for
  * some milliseconds for each MiB.
  */
-import { importPackage } from "./import-package.js";
+import { importPackage } from "./import-package.ts";
 
 type Library = typeof import("@bokuweb/zstd-wasm");
 

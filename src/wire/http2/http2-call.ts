@@ -1,11 +1,11 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, constants, type IncomingHttpHeaders } from "node:http2";
 import { Duplex } from "node:stream";
-import { GrpcStatus } from "../../base/errors.js";
-import { zeroedBuffer } from "../../base/own-buffer.js";
-import type { Timer } from "../../base/ports.js";
-import { systemClock } from "../../base/system-ports.js";
-import { PREFIX_BYTES } from "../channel-options.js";
-import { Metadata } from "./call-metadata.js";
+import { GrpcStatus } from "../../base/errors.ts";
+import { zeroedBuffer } from "../../base/own-buffer.ts";
+import type { Timer } from "../../base/ports.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { PREFIX_BYTES } from "../channel-options.ts";
+import { Metadata } from "./call-metadata.ts";
 
 export interface CallPlan {
   readonly path: string;

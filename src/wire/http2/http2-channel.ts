@@ -2,15 +2,15 @@ import { once } from "node:events";
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import { connect, type Socket } from "node:net";
 import type { ChannelOptions } from "@grpc/grpc-js";
-import { hostNameOf, portOf } from "../../base/address.js";
-import { onAbort } from "../../base/on-abort.js";
-import { systemClock } from "../../base/system-ports.js";
-import { ClientHandshakes } from "../channel/client-handshakes.js";
-import type { ClientTls } from "../channel/client-tls.js";
-import { channelClosed, unreachable } from "../channel/connect-errors.js";
-import { DESTROY_SOCKETS_MS } from "../channel-options.js";
-import type { Channel, Dial, RpcClient } from "../transport.js";
-import { type CallPlan, Http2Call, STATUS_OK } from "./http2-call.js";
+import { hostNameOf, portOf } from "../../base/address.ts";
+import { onAbort } from "../../base/on-abort.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { ClientHandshakes } from "../channel/client-handshakes.ts";
+import type { ClientTls } from "../channel/client-tls.ts";
+import { channelClosed, unreachable } from "../channel/connect-errors.ts";
+import { DESTROY_SOCKETS_MS } from "../channel-options.ts";
+import type { Channel, Dial, RpcClient } from "../transport.ts";
+import { type CallPlan, Http2Call, STATUS_OK } from "./http2-call.ts";
 
 /** The first arguments of all kinds of calls. */
 type Method = [path: CallPlan["path"], serialize: CallPlan["serialize"], deserialize: CallPlan["deserialize"]];

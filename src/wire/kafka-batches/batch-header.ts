@@ -1,5 +1,5 @@
-import { KafkaBatchAt as At, KAFKA_MAGIC, writeInt64BE } from "../../base/records/kafka-batch.js";
-import { crc32c } from "./crc32c.js";
+import { KafkaBatchAt as At, KAFKA_MAGIC, writeInt64BE } from "../../base/records/kafka-batch.ts";
+import { crc32c } from "./crc32c.ts";
 
 export interface BatchHeader {
   readonly baseOffset: number;

@@ -1,7 +1,7 @@
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { ownBuffer } from "../../base/own-buffer.js";
-import { writeVarint } from "../protobuf/proto-writer.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { ownBuffer } from "../../base/own-buffer.ts";
+import { writeVarint } from "../protobuf/proto-writer.ts";
 
 /** Up to this length, a loop is faster than a call to the native copy. */
 const SHORT_BYTES = 48;

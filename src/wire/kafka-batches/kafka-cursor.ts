@@ -1,6 +1,6 @@
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import { KafkaAttribute, KafkaBatchAt, kafkaAttributesOf, readInt64BE } from "../../base/records/kafka-batch.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { KafkaAttribute, KafkaBatchAt, kafkaAttributesOf, readInt64BE } from "../../base/records/kafka-batch.ts";
 
 /**
  * The most headers that fit into the largest uncompressed record. Without this limit, one record of a compressed batch

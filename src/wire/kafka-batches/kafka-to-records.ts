@@ -1,13 +1,13 @@
 /** Converts a Kafka batch to a serialized `Records` message (records.proto). Brokers and the client use it. */
 import { isUtf8 } from "node:buffer";
-import { QuireError } from "../../base/errors.js";
-import { MIB } from "../../base/limits.js";
-import { KafkaBatchAt, KafkaCompression, kafkaCompressionOf } from "../../base/records/kafka-batch.js";
-import { fieldSize, HeaderField, RECORD, RecordField } from "../codecs/records-codec.js";
-import { uncompressKafkaRecords } from "../compression/uncompress-kafka-records.js";
-import { varintSize } from "../protobuf/proto-writer.js";
-import { GrowingBytes, signedSize } from "./growing-bytes.js";
-import { KafkaCursor } from "./kafka-cursor.js";
+import { QuireError } from "../../base/errors.ts";
+import { MIB } from "../../base/limits.ts";
+import { KafkaBatchAt, KafkaCompression, kafkaCompressionOf } from "../../base/records/kafka-batch.ts";
+import { fieldSize, HeaderField, RECORD, RecordField } from "../codecs/records-codec.ts";
+import { uncompressKafkaRecords } from "../compression/uncompress-kafka-records.ts";
+import { varintSize } from "../protobuf/proto-writer.ts";
+import { GrowingBytes, signedSize } from "./growing-bytes.ts";
+import { KafkaCursor } from "./kafka-cursor.ts";
 
 /** A conversion pauses after about this much input, which takes some milliseconds. */
 const SLICE_BYTES = MIB / 2;

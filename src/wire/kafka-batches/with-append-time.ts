@@ -1,5 +1,5 @@
-import { KafkaBatchAt as At, KafkaAttribute, writeInt64BE } from "../../base/records/kafka-batch.js";
-import { crc32c } from "./crc32c.js";
+import { KafkaBatchAt as At, KafkaAttribute, writeInt64BE } from "../../base/records/kafka-batch.ts";
+import { crc32c } from "./crc32c.ts";
 
 /**
  * Returns a copy of a batch with `LogAppendTime`. Readers then ignore the timestamps in its records, so it need not be

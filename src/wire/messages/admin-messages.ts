@@ -1,7 +1,7 @@
 /** The growths of quire/v1/admin.proto, quire/v1/cluster.proto and quire/v1/replica.proto. */
 
-import type { Growth } from "../../base/topics/growth.js";
-import type { GrowthMessage } from "../generated/messages.js";
+import type { Growth } from "../../base/topics/growth.ts";
+import type { GrowthMessage } from "../generated/messages.ts";
 
 const NOT_RECORDED = -1;
 

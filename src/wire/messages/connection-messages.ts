@@ -1,7 +1,7 @@
-import type { CredentialKind } from "../../base/access/access.js";
-import type { ConnectionDescription, ConnectionSubscription } from "../../base/connections/connection-description.js";
-import { QuireError } from "../../base/errors.js";
-import type { ConnectionMessage } from "../generated/messages.js";
+import type { CredentialKind } from "../../base/access/access.ts";
+import type { ConnectionDescription, ConnectionSubscription } from "../../base/connections/connection-description.ts";
+import { QuireError } from "../../base/errors.ts";
+import type { ConnectionMessage } from "../generated/messages.ts";
 
 /** A description needs no conversion in the other direction, because the encoder leaves out its undefined fields. */
 export function connectionFrom(message: ConnectionMessage | null): ConnectionDescription {

@@ -1,5 +1,5 @@
-import type { ClusterLoad, LoadSource } from "../../base/load/load-source.js";
-import type { GetLoadResponse } from "../generated/messages.js";
+import type { ClusterLoad, LoadSource } from "../../base/load/load-source.ts";
+import type { GetLoadResponse } from "../generated/messages.ts";
 
 /** A load needs no conversion in the other direction, because the encoder leaves out its undefined fields. */
 export const clusterLoadFrom = ({ sources, unreportedBrokers, outdatedBrokers }: GetLoadResponse): ClusterLoad => ({

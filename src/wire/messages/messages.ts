@@ -8,9 +8,9 @@
  * - A `oneof` has two properties: the field that was sent, and a property with the name of the `oneof`, which contains
  *   the name of that field. If no field was sent, both are absent.
  */
-import type { Throttle } from "../../base/access/access.js";
-import type { BatchJob, Duplicate } from "../../base/queues/job-options.js";
-import type { PackedResults } from "../../base/queues/packed-results.js";
+import type { Throttle } from "../../base/access/access.ts";
+import type { BatchJob, Duplicate } from "../../base/queues/job-options.ts";
+import type { PackedResults } from "../../base/queues/packed-results.ts";
 
 /** The type that a serializer accepts for a message. Every field may be left out, and bytes may be any `Uint8Array`. */
 export type Init<T> = T extends Uint8Array

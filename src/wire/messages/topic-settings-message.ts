@@ -2,9 +2,9 @@
  * Converts the settings of a topic to `TopicSettings` of admin.proto, and back. Kafka's configurations are not
  * included.
  */
-import { snakeCase } from "../../base/settings/setting-row.js";
-import { type SomeSettings, type TopicSettingRow, topicSettingRows } from "../../base/topics/topic-settings.js";
-import type { TopicSettingsMessage } from "../generated/messages.js";
+import { snakeCase } from "../../base/settings/setting-row.ts";
+import { type SomeSettings, type TopicSettingRow, topicSettingRows } from "../../base/topics/topic-settings.ts";
+import type { TopicSettingsMessage } from "../generated/messages.ts";
 
 type Named = TopicSettingRow & { readonly name: string };
 

@@ -1,5 +1,5 @@
-import type { PartyKind, TopicParty, TopicTraffic } from "../../base/traffic/topic-traffic.js";
-import type { GetTopicTrafficResponse } from "../generated/messages.js";
+import type { PartyKind, TopicParty, TopicTraffic } from "../../base/traffic/topic-traffic.ts";
+import type { GetTopicTrafficResponse } from "../generated/messages.ts";
 
 const partyFrom = (party: GetTopicTrafficResponse["writers"][number]): TopicParty => ({
   kind: party.kind as PartyKind,

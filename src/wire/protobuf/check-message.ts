@@ -4,8 +4,8 @@
  * of each list item: three megabytes of empty items would become half a gigabyte.
  */
 import protobuf from "protobufjs/light.js";
-import { MalformedError, ProtoReader } from "./proto-reader.js";
-import { WireType } from "./tags.js";
+import { MalformedError, ProtoReader } from "./proto-reader.ts";
+import { WireType } from "./tags.ts";
 
 /** The maxima for all lists of a message together. */
 export interface ListLimits {

@@ -1,5 +1,5 @@
-import { recentText } from "../../base/text/recent-text.js";
-import { WireType } from "./tags.js";
+import { recentText } from "../../base/text/recent-text.ts";
+import { WireType } from "./tags.ts";
 
 /** The error for bytes that do not encode the expected message. */
 export class MalformedError extends Error {

@@ -5,9 +5,9 @@
  * Scalars with their default value are left out, as in proto3. The `always…` methods write such values too. They are
  * for `optional` fields and for fields of a `oneof`, whose presence has a meaning.
  */
-import { assert } from "../../base/assert.js";
-import { KIB } from "../../base/limits.js";
-import { shortTextBytes, writeShortText } from "../../base/text/short-text.js";
+import { assert } from "../../base/assert.ts";
+import { KIB } from "../../base/limits.ts";
+import { shortTextBytes, writeShortText } from "../../base/text/short-text.ts";
 
 /** From this size on, a further part costs less than a copy. */
 const SHARED_BYTES_MIN = 32 * KIB;

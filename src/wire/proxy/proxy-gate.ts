@@ -1,10 +1,10 @@
 /** Reads the PROXY header of a listed load balancer before a port handles its connection. */
 import type { Server, Socket } from "node:net";
-import { inRanges } from "../../base/address-ranges.js";
-import type { Clock, Logger } from "../../base/ports.js";
-import { limitFailureLog, type ReportFailure } from "../tls/failure-log.js";
-import { setRemoteAddress } from "../tls/remote-address.js";
-import { parseProxyHeader } from "./proxy-header.js";
+import { inRanges } from "../../base/address-ranges.ts";
+import type { Clock, Logger } from "../../base/ports.ts";
+import { limitFailureLog, type ReportFailure } from "../tls/failure-log.ts";
+import { setRemoteAddress } from "../tls/remote-address.ts";
+import { parseProxyHeader } from "./proxy-header.ts";
 
 export interface ProxyGateOptions {
   /** The addresses and CIDR ranges of the load balancers. */

@@ -4,7 +4,7 @@
  * Extensions of version 2 are skipped, so a balancer's claim about TLS or a certificate logs nobody in.
  */
 import { isIP, SocketAddress } from "node:net";
-import { KIB } from "../../base/limits.js";
+import { KIB } from "../../base/limits.ts";
 
 interface ProxiedClient {
   readonly host: string;

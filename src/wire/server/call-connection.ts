@@ -3,7 +3,7 @@
  * the call are the key.
  */
 import type { Metadata } from "@grpc/grpc-js";
-import { type ConnectionSecurity, PLAINTEXT } from "../tls/connection-security.js";
+import { type ConnectionSecurity, PLAINTEXT } from "../tls/connection-security.ts";
 
 const connections = new WeakMap<Metadata, ConnectionSecurity>();
 

@@ -8,21 +8,21 @@ import {
   type ServiceDefinition,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
-import type { Clock } from "../../base/ports.js";
-import { systemClock } from "../../base/system-ports.js";
-import { USUAL_REQUEST_BYTES } from "../channel-options.js";
-import { serverCredentials } from "../credentials.js";
-import type { ArrivingCall, CreateServer, RpcServer, ServerConnection, ServerSecurity } from "../transport.js";
-import { dropDistantDeadline } from "./drop-distant-deadline.js";
-import { LargeRequests } from "./large-requests.js";
-import { LargeResponses } from "./large-responses.js";
-import { OpenSessions } from "./open-sessions.js";
-import { refuseMalformed } from "./refuse-malformed.js";
-import { serverConnection } from "./server-connection.js";
-import { ServerGuard } from "./server-guard.js";
-import { writeTogether } from "./write-together.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import type { Clock } from "../../base/ports.ts";
+import { systemClock } from "../../base/system-ports.ts";
+import { USUAL_REQUEST_BYTES } from "../channel-options.ts";
+import { serverCredentials } from "../credentials.ts";
+import type { ArrivingCall, CreateServer, RpcServer, ServerConnection, ServerSecurity } from "../transport.ts";
+import { dropDistantDeadline } from "./drop-distant-deadline.ts";
+import { LargeRequests } from "./large-requests.ts";
+import { LargeResponses } from "./large-responses.ts";
+import { OpenSessions } from "./open-sessions.ts";
+import { refuseMalformed } from "./refuse-malformed.ts";
+import { serverConnection } from "./server-connection.ts";
+import { ServerGuard } from "./server-guard.ts";
+import { writeTogether } from "./write-together.ts";
 
 /**
  * The private method of grpc-js that this module replaces. `test/wire/server/grpc-server.test.ts` fails if a release of

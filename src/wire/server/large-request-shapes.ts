@@ -1,6 +1,6 @@
 /** The fields that may make a request exceed the usual size. */
-import { MalformedError, ProtoReader } from "../protobuf/proto-reader.js";
-import { WireType } from "../protobuf/tags.js";
+import { MalformedError, ProtoReader } from "../protobuf/proto-reader.ts";
+import { WireType } from "../protobuf/tags.ts";
 
 /** The numbers of the nested fields that lead to the bytes of a batch or of a value. */
 export type ContentPath = readonly number[];

@@ -1,13 +1,13 @@
 import type { ServerHttp2Stream } from "node:http2";
 import type { Readable } from "node:stream";
 import { type Metadata, type ServerInterceptor, type StatusObject, status } from "@grpc/grpc-js";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { limits, MIB } from "../../base/limits.js";
-import type { Clock, Timer } from "../../base/ports.js";
-import { PREFIX_BYTES } from "../channel-options.js";
-import { toStatusObject } from "../status.js";
-import type { ArrivingCall } from "../transport.js";
-import { type ContentPath, isMostlyContent, type LargeRequestRule } from "./large-request-shapes.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { limits, MIB } from "../../base/limits.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
+import { PREFIX_BYTES } from "../channel-options.ts";
+import { toStatusObject } from "../status.ts";
+import type { ArrivingCall } from "../transport.ts";
+import { type ContentPath, isMostlyContent, type LargeRequestRule } from "./large-request-shapes.ts";
 
 export const largeRequestLimits = {
   /**

@@ -1,10 +1,10 @@
 import type { ServerHttp2Stream } from "node:http2";
 import type { Metadata, ServerInterceptor, StatusObject } from "@grpc/grpc-js";
-import { QuireError } from "../../base/errors.js";
-import { limits, MIB } from "../../base/limits.js";
-import type { Clock } from "../../base/ports.js";
-import { PREFIX_BYTES } from "../channel-options.js";
-import { toStatusObject } from "../status.js";
+import { QuireError } from "../../base/errors.ts";
+import { limits, MIB } from "../../base/limits.ts";
+import type { Clock } from "../../base/ports.ts";
+import { PREFIX_BYTES } from "../channel-options.ts";
+import { toStatusObject } from "../status.ts";
 
 export const largeResponseLimits = {
   /** The size of the large responses of one server that their clients have not read yet. */

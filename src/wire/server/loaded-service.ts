@@ -5,8 +5,8 @@
 import { fromJSON, type MethodDefinition, type ServiceDefinition } from "@grpc/proto-loader";
 import type { INamespace } from "protobufjs";
 import { services, types } from "../descriptors.js";
-import { DECODING, generatedMethods, type MethodCodecs, withUsedTypes } from "../generated-methods.js";
-import { redefined } from "../method.js";
+import { DECODING, generatedMethods, type MethodCodecs, withUsedTypes } from "../generated-methods.ts";
+import { redefined } from "../method.ts";
 
 /** Returns the definition of a service for a server. Its hand-written codecs stay. */
 export const loadedService = <Service extends object>(definition: Service): Service =>

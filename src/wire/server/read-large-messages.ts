@@ -2,7 +2,7 @@
 import type { ServerHttp2Stream } from "node:http2";
 import type { Readable } from "node:stream";
 import { MessageChannel, type MessagePort } from "node:worker_threads";
-import { KIB } from "../../base/limits.js";
+import { KIB } from "../../base/limits.ts";
 
 /** Smaller buffers cost the collector less than their transfer costs. */
 const FREED_BYTES_MIN = 32 * KIB;
@@ -92,12 +92,12 @@ function freeReadBuffers(stream: ServerHttp2Stream, decoder: Decoder): void {
 
 /**
  * A transfer to a closed port detaches the buffers and drops their memory. A forgotten view is then empty, so it can
- * never show the bytes of another message. Node 20 has no `ArrayBuffer.prototype.transfer`.
+ * never show the bytes of another message.
  */
 function free(buffers: readonly ArrayBuffer[]): void {
   if (closedPort === undefined) {
     closedPort = new MessageChannel().port1;
     closedPort.close();
   }
-  closedPort.postMessage(undefined, buffers);
+  closedPort.postMessage(undefined, [...buffers]);
 }

@@ -1,6 +1,6 @@
 import { ServerInterceptingCall, type ServerInterceptor } from "@grpc/grpc-js";
-import { MalformedRequest } from "../method.js";
-import { toStatusObject } from "../status.js";
+import { MalformedRequest } from "../method.ts";
+import { toStatusObject } from "../status.ts";
 
 /**
  * Answers with INVALID_ARGUMENT and the reason if a request cannot be decoded. Such a request does not reach a handler.

@@ -1,8 +1,8 @@
 /** Refuses calls below grpc-js, on the streams of HTTP/2. */
 import { createServer, type ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
-import { QuireError } from "../../base/errors.js";
-import { toStatusObject } from "../status.js";
+import { QuireError } from "../../base/errors.ts";
+import { toStatusObject } from "../status.ts";
 
 /**
  * Answers with `error` unless an answer has begun. If nothing reads the stream, Node then closes it without waiting for
@@ -22,7 +22,7 @@ export function refuseStream(stream: ServerHttp2Stream, error: QuireError): void
 export function plaintextRefuser(remedy: string): (socket: Socket) => void {
   const error = new QuireError("ENCRYPTION_REQUIRED", `this broker accepts only connections with TLS; ${remedy}`);
   const server = createServer({ maxSessionMemory: 1, settings: { maxConcurrentStreams: 16 } });
-  server.on("stream", (stream) => {
+  server.on("stream", (stream: ServerHttp2Stream) => {
     stream.on("error", () => {});
     refuseStream(stream, error);
   });

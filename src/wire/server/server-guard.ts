@@ -6,15 +6,15 @@ import {
   type ServerInterceptor,
   type ServiceDefinition,
 } from "@grpc/grpc-js";
-import { QuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
-import { FORWARDED_KEY } from "../forwarding.js";
-import { type ConnectionSecurity, PLAINTEXT, securityOf } from "../tls/connection-security.js";
-import { TlsGate } from "../tls/tls-gate.js";
-import type { ServerSecurity } from "../transport.js";
-import { setConnection } from "./call-connection.js";
-import { plaintextRefuser, refuseStream } from "./refuse-stream.js";
-import { type Finish, UnfinishedRequests } from "./unfinished-requests.js";
+import { QuireError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports.ts";
+import { FORWARDED_KEY } from "../forwarding.ts";
+import { type ConnectionSecurity, PLAINTEXT, securityOf } from "../tls/connection-security.ts";
+import { TlsGate } from "../tls/tls-gate.ts";
+import type { ServerSecurity } from "../transport.ts";
+import { setConnection } from "./call-connection.ts";
+import { plaintextRefuser, refuseStream } from "./refuse-stream.ts";
+import { type Finish, UnfinishedRequests } from "./unfinished-requests.ts";
 
 const REMEDY_OF_CLIENTS = "connect with TLS, and with the authority of the cluster";
 const REMEDY_OF_BROKERS = "give the connecting broker certificates, and set its tls.mode to prefer or require";
@@ -100,17 +100,14 @@ export class ServerGuard {
     const listeners = server.listeners("stream");
     server
       .removeAllListeners("stream")
-      .on(
-        "stream",
-        (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, flags: number, rawHeaders: string[] = []) => {
-          const path = headers[":path"] ?? "";
-          if (!this.#admits(stream, path, rawHeaders)) return;
-          if (!this.#finishes.has(path) && this.#refusesUnknown(stream, headers)) return;
-          this.#arriving = (stream.session && this.#sessions.get(stream.session)) ?? PLAINTEXT;
-          for (const listener of listeners) listener.call(server, stream, headers, flags);
-          stream.on("close", dropListeners);
-        },
-      );
+      .on("stream", (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, flags: number, rawHeaders: string[]) => {
+        const path = headers[":path"] ?? "";
+        if (!this.#admits(stream, path, rawHeaders)) return;
+        if (!this.#finishes.has(path) && this.#refusesUnknown(stream, headers)) return;
+        this.#arriving = (stream.session && this.#sessions.get(stream.session)) ?? PLAINTEXT;
+        for (const listener of listeners) listener.call(server, stream, headers, flags, rawHeaders);
+        stream.on("close", dropListeners);
+      });
   }
 
   loggedIn(address: string): void {

@@ -2,8 +2,8 @@
  * The limits that bound what a client can cost before it has logged in. `wire/tls/tls-gate.ts` has those before the end
  * of the handshake.
  */
-import { KIB, MIB } from "../../base/limits.js";
-import type { UnfinishedLimits } from "./unfinished-requests.js";
+import { KIB, MIB } from "../../base/limits.ts";
+import type { UnfinishedLimits } from "./unfinished-requests.ts";
 
 export interface StrangerLimits extends UnfinishedLimits {
   /** The size of all headers of a call, as HTTP/2 counts it. A JWT with many roles fits. */

@@ -1,10 +1,10 @@
 import type { ServerHttp2Stream } from "node:http2";
 import { Readable } from "node:stream";
 import { type ServerInterceptor, status } from "@grpc/grpc-js";
-import { QuireError } from "../../base/errors.js";
-import { KIB } from "../../base/limits.js";
-import type { Clock, Timer } from "../../base/ports.js";
-import { refuseStream } from "./refuse-stream.js";
+import { QuireError } from "../../base/errors.ts";
+import { KIB } from "../../base/limits.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
+import { refuseStream } from "./refuse-stream.ts";
 
 export interface UnfinishedLimits {
   /** The time in which a request must arrive. */

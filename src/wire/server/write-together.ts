@@ -1,5 +1,5 @@
 import type { Writable } from "node:stream";
-import { assert } from "../../base/assert.js";
+import { assert } from "../../base/assert.ts";
 
 /** The number of waiting messages from which `write` returns false. */
 const WAITING_MESSAGES_MAX = 256;

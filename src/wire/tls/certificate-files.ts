@@ -1,8 +1,8 @@
 import { readFile, stat } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
-import { QuireError, toQuireError } from "../../base/errors.js";
-import { CERTIFICATE_WARNING_MS, MIB } from "../../base/limits.js";
-import type { Clock, Logger, Timer } from "../../base/ports.js";
+import { QuireError, toQuireError } from "../../base/errors.ts";
+import { CERTIFICATE_WARNING_MS, MIB } from "../../base/limits.ts";
+import type { Clock, Logger, Timer } from "../../base/ports.ts";
 import {
   type CertificateExpiry,
   checkMaterial,
@@ -11,8 +11,8 @@ import {
   pathOf,
   type TlsFiles,
   unusableFile,
-} from "./check-material.js";
-import type { MaterialSource, TlsMaterial } from "./tls-material.js";
+} from "./check-material.ts";
+import type { MaterialSource, TlsMaterial } from "./tls-material.ts";
 
 export interface CertificateFilesOptions {
   readonly files: TlsFiles;

@@ -1,5 +1,5 @@
 /** How a certificate names a broker. */
-import { limits } from "../../base/limits.js";
+import { limits } from "../../base/limits.ts";
 
 export const BROKER_URI_PREFIX = "urn:quire:broker:";
 /** With the same node id, this further URI extends a certificate to the brokers that `processes` derives from it. */

@@ -1,10 +1,10 @@
 /** Decides whether the contents of a broker's PEM files can be used. */
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
-import { QuireError } from "../../base/errors.js";
-import { BROKER_URI_PREFIX, nodeIdsIn } from "./certificate-names.js";
-import { isSignedBy } from "./client-authorities.js";
-import { certificateBlocks, contextOptions, type TlsMaterial } from "./tls-material.js";
+import { QuireError } from "../../base/errors.ts";
+import { BROKER_URI_PREFIX, nodeIdsIn } from "./certificate-names.ts";
+import { isSignedBy } from "./client-authorities.ts";
+import { certificateBlocks, contextOptions, type TlsMaterial } from "./tls-material.ts";
 
 /** The paths in the settings `tls.*`. `clientCaFile` may be empty. */
 export interface TlsFiles {

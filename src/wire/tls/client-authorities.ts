@@ -1,5 +1,5 @@
 import { X509Certificate } from "node:crypto";
-import { certificateBlocks, type TlsMaterial } from "./tls-material.js";
+import { certificateBlocks, type TlsMaterial } from "./tls-material.ts";
 
 /**
  * Tells the certificates of users from those of devices. TLS says only that some trusted authority is behind a

@@ -1,10 +1,10 @@
 import type { Socket } from "node:net";
 import type { PeerCertificate, TLSSocket } from "node:tls";
-import { DEVICE_PREFIX, isDeviceName } from "../../base/access/access-names.js";
-import { subjectKey } from "../../base/access/principals.js";
-import { hasBrokerUri, nodeIdsIn } from "./certificate-names.js";
-import type { ClientAuthorities } from "./client-authorities.js";
-import { explainVerification } from "./explain-failure.js";
+import { DEVICE_PREFIX, isDeviceName } from "../../base/access/access-names.ts";
+import { subjectKey } from "../../base/access/principals.ts";
+import { hasBrokerUri, nodeIdsIn } from "./certificate-names.ts";
+import type { ClientAuthorities } from "./client-authorities.ts";
+import { explainVerification } from "./explain-failure.ts";
 
 /** What TLS has established about an incoming connection. */
 export interface ConnectionSecurity {

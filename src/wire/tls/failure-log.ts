@@ -1,4 +1,4 @@
-import type { Clock } from "../../base/ports.js";
+import type { Clock } from "../../base/ports.ts";
 
 const PERIOD_MS = 60_000;
 const LINES_PER_PERIOD_MAX = 20;

@@ -1,4 +1,4 @@
-import type { Clock } from "../../base/ports.js";
+import type { Clock } from "../../base/ports.ts";
 
 /**
  * The share of time for the starts of handshakes. The end of a handshake, the new session and its close cost about as

@@ -1,5 +1,5 @@
 import { generateKeyPairSync, sign, X509Certificate } from "node:crypto";
-import type { MaterialSource, TlsMaterial } from "./tls-material.js";
+import type { MaterialSource, TlsMaterial } from "./tls-material.ts";
 
 /**
  * Makes a certificate at the first handshake, and keeps it only in memory. It serves clients that trust any

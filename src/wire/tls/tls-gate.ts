@@ -1,15 +1,15 @@
 import type { Server, Socket } from "node:net";
 import { createServer, type TLSSocket, type Server as TlsServer } from "node:tls";
-import { KIB, limits } from "../../base/limits.js";
-import type { Clock, Timer } from "../../base/ports.js";
-import { hasBrokerUri } from "./certificate-names.js";
-import { ClientAuthorities } from "./client-authorities.js";
-import { type Audience, noteAuthorities, securityOf } from "./connection-security.js";
-import { explainHandshake } from "./explain-failure.js";
-import type { ReportFailure } from "./failure-log.js";
-import { HandshakePacer } from "./handshake-pacer.js";
-import { inheritRemoteAddress } from "./remote-address.js";
-import { contextOptions, type MaterialSource, type TlsMaterial } from "./tls-material.js";
+import { KIB, limits } from "../../base/limits.ts";
+import type { Clock, Timer } from "../../base/ports.ts";
+import { hasBrokerUri } from "./certificate-names.ts";
+import { ClientAuthorities } from "./client-authorities.ts";
+import { type Audience, noteAuthorities, securityOf } from "./connection-security.ts";
+import { explainHandshake } from "./explain-failure.ts";
+import type { ReportFailure } from "./failure-log.ts";
+import { HandshakePacer } from "./handshake-pacer.ts";
+import { inheritRemoteAddress } from "./remote-address.ts";
+import { contextOptions, type MaterialSource, type TlsMaterial } from "./tls-material.ts";
 
 export interface GateLimits {
   /** The time from the arrival of a connection to the end of its handshake. */

@@ -1,12 +1,12 @@
 import { createServer, type Http2Server, type IncomingHttpHeaders, type ServerHttp2Stream } from "node:http2";
 import type { Server, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { GrpcStatus } from "../../base/errors.js";
-import { type PortDirectory, WRONG_PORT } from "../../base/port-directory.js";
-import type { Clock, Logger } from "../../base/ports.js";
-import { limitFailureLog, type ReportFailure } from "../tls/failure-log.js";
-import { answerStream, answers } from "./answers.js";
-import { expects, type Greeting, greetingOf, portFor } from "./recognize.js";
+import { GrpcStatus } from "../../base/errors.ts";
+import { type PortDirectory, WRONG_PORT } from "../../base/port-directory.ts";
+import type { Clock, Logger } from "../../base/ports.ts";
+import { limitFailureLog, type ReportFailure } from "../tls/failure-log.ts";
+import { answerStream, answers } from "./answers.ts";
+import { expects, type Greeting, greetingOf, portFor } from "./recognize.ts";
 
 export interface ProtocolGateOptions {
   /** The name of the guarded port in `ports`. */
@@ -141,7 +141,8 @@ export class ProtocolGate {
   #http2Server(): Http2Server {
     this.#http2 ??= createServer({ maxSessionMemory: 1, settings: { maxConcurrentStreams: 16 } }).on(
       "stream",
-      (stream, headers) => this.#answerStream(stream, portFor(headers) ?? "grpc", GrpcStatus.UNAVAILABLE),
+      (stream: ServerHttp2Stream, headers) =>
+        this.#answerStream(stream, portFor(headers) ?? "grpc", GrpcStatus.UNAVAILABLE),
     );
     return this.#http2;
   }

@@ -4,10 +4,10 @@ import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
-import { splitAddress } from "../../../src/base/address.js";
-import { RawClient } from "../../protocols/amqp/support/raw-client.js";
-import type { Pair } from "../../support/finder/mismatch.js";
-import { WAIT_MS_MAX } from "../../support/until.js";
+import { splitAddress } from "../../../src/base/address.ts";
+import { RawClient } from "../../protocols/amqp/support/raw-client.ts";
+import type { Pair } from "../../support/finder/mismatch.ts";
+import { WAIT_MS_MAX } from "../../support/until.ts";
 
 /** RabbitMQ has one node, and Quire three. */
 export interface Broker {

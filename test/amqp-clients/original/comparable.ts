@@ -3,8 +3,8 @@
  * order of headers, and the second in which a message has died.
  */
 import { createHash } from "node:crypto";
-import type { FieldTable, FieldValue } from "../../../src/protocols/amqp/model/field-table.js";
-import type { Received } from "../../protocols/amqp/support/raw-client.js";
+import type { FieldTable, FieldValue } from "../../../src/protocols/amqp/model/field-table.ts";
+import type { Received } from "../../protocols/amqp/support/raw-client.ts";
 
 const SHOWN_BYTES_MAX = 300;
 const STARTED_S = Math.floor(Date.now() / 1_000);

@@ -1,7 +1,7 @@
-import type { Difference, DifferenceList } from "../../support/finder/difference.js";
-import { EPISODE_ROWS } from "./episodes/episode-rows.js";
-import { MANAGEMENT_ROWS } from "./management/management-rows.js";
-import { MESSAGING_ROWS } from "./messaging/exclusions.js";
+import type { Difference, DifferenceList } from "../../support/finder/difference.ts";
+import { EPISODE_ROWS } from "./episodes/episode-rows.ts";
+import { MANAGEMENT_ROWS } from "./management/management-rows.ts";
+import { MESSAGING_ROWS } from "./messaging/exclusions.ts";
 
 /** No subject generates these cases. */
 const NOT_GENERATED: readonly Difference[] = [

@@ -1,5 +1,5 @@
-import type { Difference } from "../../support/finder/difference.js";
-import { fieldAt } from "./field-at.js";
+import type { Difference } from "../../support/finder/difference.ts";
+import { fieldAt } from "./field-at.ts";
 
 /** Where an episode, a visit and an operation have the code of a refusal. */
 const PLACES = [["closed"], ["refusal"], ["answers", "0"]];

@@ -5,9 +5,9 @@ import {
   type FieldValue,
   longField,
   textField,
-} from "../../../src/protocols/amqp/model/field-table.js";
-import type { MessageProperties } from "../../../src/protocols/amqp/model/message.js";
-import type { Dice } from "../../support/finder/dice.js";
+} from "../../../src/protocols/amqp/model/field-table.ts";
+import type { MessageProperties } from "../../../src/protocols/amqp/model/message.ts";
+import type { Dice } from "../../support/finder/dice.ts";
 
 /** No run lasts this long. */
 export const LONG_TTL_MS = 86_400_000;

@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { until } from "../../support/until.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { until } from "../../support/until.ts";
 
 const SCRIPTS = join("lib", "rabbitmq", "sbin");
 

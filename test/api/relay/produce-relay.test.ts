@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ProduceRelay } from "../../../src/api/relay/produce-relay.js";
-import { QuireError } from "../../../src/base/errors.js";
-import { MIB } from "../../../src/base/limits.js";
-import type { NoAnswerError } from "../../../src/base/no-answer-error.js";
-import type { BrokerInfo } from "../../../src/core/cluster/view.js";
-import type { BrokerStreamEvents, BrokerStreams } from "../../../src/wire/broker-streams.js";
-import type { ProduceRequest } from "../../../src/wire/messages/messages.js";
-import { batchOf } from "../../support/batches.js";
-import { brokerAt } from "../../support/fake-view.js";
+import { ProduceRelay } from "../../../src/api/relay/produce-relay.ts";
+import { QuireError } from "../../../src/base/errors.ts";
+import { MIB } from "../../../src/base/limits.ts";
+import type { NoAnswerError } from "../../../src/base/no-answer-error.ts";
+import type { BrokerInfo } from "../../../src/core/cluster/view.ts";
+import type { BrokerStreamEvents, BrokerStreams } from "../../../src/wire/broker-streams.ts";
+import type { ProduceRequest } from "../../../src/wire/messages/messages.ts";
+import { batchOf } from "../../support/batches.ts";
+import { brokerAt } from "../../support/fake-view.ts";
 
 /** A relay whose streams accept a message only when the test calls its `sent`. */
 function relayFixture() {

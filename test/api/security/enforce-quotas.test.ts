@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { Metadata } from "@grpc/grpc-js";
-import { createMethodTable } from "../../../src/api/method-table.js";
-import { ActiveCall } from "../../../src/server/listener/grpc/active-call.js";
-import { enforceQuotas } from "../../../src/server/listener/grpc/enforce-quotas.js";
-import { copyService } from "../../../src/wire/services.js";
-import { createQuotas } from "../../support/quotas.js";
-import { type Message, Stubs, stalls, until } from "../../support/stubs.js";
-import { startEdge } from "../edge-fixture.js";
-import { message, results } from "../produce-messages.js";
+import { createMethodTable } from "../../../src/api/method-table.ts";
+import { ActiveCall } from "../../../src/server/listener/grpc/active-call.ts";
+import { enforceQuotas } from "../../../src/server/listener/grpc/enforce-quotas.ts";
+import { copyService } from "../../../src/wire/services.ts";
+import { createQuotas } from "../../support/quotas.ts";
+import { type Message, Stubs, stalls, until } from "../../support/stubs.ts";
+import { startEdge } from "../edge-fixture.ts";
+import { message, results } from "../produce-messages.ts";
 
 /** A broker whose quotas have a clock of their own, which only the test moves. */
 async function start(context: TestContext) {

@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import protobuf from "protobufjs/light.js";
-import type { MethodRow } from "../../../src/api/method-row.js";
-import { bySession, filtered, type Needs } from "../../../src/api/security/needs.js";
-import type { Lookup } from "../../../src/server/routing/needs.js";
+import type { MethodRow } from "../../../src/api/method-row.ts";
+import { bySession, filtered, type Needs } from "../../../src/api/security/needs.ts";
+import type { Lookup } from "../../../src/server/routing/needs.ts";
 import { services } from "../../../src/wire/descriptors.js";
-import { deserialize, typeNamed } from "../../../src/wire/generated-methods.js";
-import { allMethods, isInstalled } from "../../support/all-methods.js";
+import { deserialize, typeNamed } from "../../../src/wire/generated-methods.ts";
+import { allMethods, isInstalled } from "../../support/all-methods.ts";
 
 const group = { topic: "$queue_topic", name: "$queue_group" };
 const lookup = {
@@ -73,7 +73,7 @@ function lineOf(row: MethodRow): string {
 }
 
 test("every public method has the reviewed permissions, deadline, audit rule and quota rule", () => {
-  const file = readFileSync(new URL("../../../../test/api/security/method-permissions.txt", import.meta.url), "utf8");
+  const file = readFileSync(new URL("method-permissions.txt", import.meta.url), "utf8");
   const reviewed = file.split(/\r?\n/).filter((line) => /^\w/.test(line) && isInstalled(line));
   const lines = [...allMethods.values()].filter(({ method }) => method.path.startsWith("/quire.v1.")).map(lineOf);
   const without = (all: string[], others: string[]): string[] => all.filter((line) => !others.includes(line));

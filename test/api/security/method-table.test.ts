@@ -3,13 +3,13 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { MethodDefinition } from "@grpc/proto-loader";
-import { toProgress } from "../../../src/api/security/needs.js";
-import { QuireError } from "../../../src/base/errors.js";
-import { defaultQueueSettings } from "../../../src/base/queues/queue-settings.js";
-import { type Lookup, onQueue, toConfigureQueue } from "../../../src/server/routing/needs.js";
-import type { ProgressMessage } from "../../../src/wire/generated/messages.js";
-import { allMethods, isInstalled } from "../../support/all-methods.js";
-import { loadProto, protoRoot } from "../../support/load-proto.js";
+import { toProgress } from "../../../src/api/security/needs.ts";
+import { QuireError } from "../../../src/base/errors.ts";
+import { defaultQueueSettings } from "../../../src/base/queues/queue-settings.ts";
+import { type Lookup, onQueue, toConfigureQueue } from "../../../src/server/routing/needs.ts";
+import type { ProgressMessage } from "../../../src/wire/generated/messages.ts";
+import { allMethods, isInstalled } from "../../support/all-methods.ts";
+import { loadProto, protoRoot } from "../../support/load-proto.ts";
 
 const files = readdirSync(join(protoRoot, "quire"), { recursive: true, encoding: "utf8" }).filter((file) =>
   file.endsWith(".proto"),

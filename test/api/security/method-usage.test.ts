@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createMethodTable } from "../../../src/api/method-table.js";
-import { usageOf } from "../../../src/server/listener/grpc/method-rules.js";
-import { fetchService, groupService, queueService, transactionService } from "../../../src/wire/services.js";
+import { createMethodTable } from "../../../src/api/method-table.ts";
+import { usageOf } from "../../../src/server/listener/grpc/method-rules.ts";
+import { fetchService, groupService, queueService, transactionService } from "../../../src/wire/services.ts";
 
 const methods = createMethodTable();
 const record = { key: Buffer.alloc(1), value: Buffer.alloc(10), headers: [{ key: "é", value: Buffer.alloc(100) }] };

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../src/base/feature-level.js";
-import type { AccessCommand } from "../../../src/core/cluster/access-info.js";
-import type { CallStep } from "../../../src/server/listener/grpc/active-call.js";
-import { refusal } from "../../support/refusals.js";
-import { startEdge } from "../edge-fixture.js";
+import { features } from "../../../src/base/feature-level.ts";
+import type { AccessCommand } from "../../../src/core/cluster/access-info.ts";
+import type { CallStep } from "../../../src/server/listener/grpc/active-call.ts";
+import { refusal } from "../../support/refusals.ts";
+import { startEdge } from "../edge-fixture.ts";
 
 const asAlice: CallStep = (call) => {
   call.context = { ...call.context, caller: { ...call.context.caller, principal: "alice", credential: "certificate" } };

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { principalField, rolesField } from "../../../src/api/security/access-fields.js";
-import { checkUserNameAtLevel, isDeviceName, isStoredName, ownNameOf } from "../../../src/base/access/access-names.js";
-import { joinBasic, splitBasic } from "../../../src/base/access/basic-credentials.js";
-import { BROKER_OWNER, transactionalOwner, WRITER_OWNER } from "../../../src/base/access/producer-owner.js";
-import { shownUser } from "../../../src/base/load/load-source.js";
-import { BROKERS } from "../../../src/base/scheduler/scheduler.js";
+import { principalField, rolesField } from "../../../src/api/security/access-fields.ts";
+import { checkUserNameAtLevel, isDeviceName, isStoredName, ownNameOf } from "../../../src/base/access/access-names.ts";
+import { joinBasic, splitBasic } from "../../../src/base/access/basic-credentials.ts";
+import { BROKER_OWNER, transactionalOwner, WRITER_OWNER } from "../../../src/base/access/producer-owner.ts";
+import { shownUser } from "../../../src/base/load/load-source.ts";
+import { BROKERS } from "../../../src/base/scheduler/scheduler.ts";
 
 const USUAL = ["Ada Lovelace", "00:1A:2B:3C:4D:5E", "ada+test@example.com", "CN=a,O=b", "Jürgen", "hub/7", "devices:1"];
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hasOtherOwner, hasOwner, ownedId, SERIAL_NUMBERS } from "../../../src/base/access/producer-owner.js";
+import { hasOtherOwner, hasOwner, ownedId, SERIAL_NUMBERS } from "../../../src/base/access/producer-owner.ts";
 
 test("an id names its owner in every release, and has at most the 15 digits that released clients parse", () => {
   assert.equal(ownedId(7, "ada"), 516_308_756_070_407);

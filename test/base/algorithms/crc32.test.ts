@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import zlib from "node:zlib";
-import { crc32, loadFastCrc32 } from "../../../src/base/algorithms/crc32.js";
+import { crc32, loadFastCrc32 } from "../../../src/base/algorithms/crc32.ts";
 
 test("the fast checksum equals zlib's at any length and alignment, also after earlier bytes", async () => {
   assert.equal(await loadFastCrc32(), true);
@@ -22,10 +22,9 @@ test("the fast checksum equals zlib's at any length and alignment, also after ea
 test("without the fast package, checksums continue with zlib", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-crc32-"));
   t.after(() => rmSync(folder, { recursive: true }));
-  cpSync(new URL("../../../src/base/algorithms/crc32.js", import.meta.url), join(folder, "algorithms", "crc32.js"));
-  writeFileSync(join(folder, "errors.js"), "export const QuireError = Error;");
+  cpSync(new URL("../../../src/base/algorithms/crc32.ts", import.meta.url), join(folder, "crc32.ts"));
   writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
-  const program = `import { crc32, loadFastCrc32 } from "./algorithms/crc32.js"; console.log(await loadFastCrc32(), crc32(Buffer.alloc(1000, 7)));`;
+  const program = `import { crc32, loadFastCrc32 } from "./crc32.ts"; console.log(await loadFastCrc32(), crc32(Buffer.alloc(1000, 7)));`;
   const env = { ...process.env, FORCE_COLOR: "0" };
   const output = execFileSync(process.execPath, ["--input-type=module", "--eval", program], {
     cwd: folder,

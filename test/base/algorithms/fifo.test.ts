@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Fifo } from "../../../src/base/algorithms/fifo.js";
-import * as fc from "../../support/fast-check.js";
+import { Fifo } from "../../../src/base/algorithms/fifo.ts";
+import * as fc from "../../support/fast-check.ts";
 
 test("a queue behaves like an array", async () => {
   const step = fc.oneof(

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { InFlightMap } from "../../../src/base/algorithms/in-flight-map.js";
+import { InFlightMap } from "../../../src/base/algorithms/in-flight-map.ts";
 
 function mapOf(...keys: number[]) {
   const map = new InFlightMap<number, string[]>();

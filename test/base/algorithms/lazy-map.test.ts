@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LazyMap } from "../../../src/base/algorithms/lazy-map.js";
+import { LazyMap } from "../../../src/base/algorithms/lazy-map.ts";
 
 test("the entries of one lazy map do not appear in another", () => {
   const [used, empty] = [new LazyMap([["a", 1]]), new LazyMap<string, number>()];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { murmur2, partitionOfKey } from "../../../src/base/algorithms/murmur2.js";
-import * as fc from "../../support/fast-check.js";
+import { murmur2, partitionOfKey } from "../../../src/base/algorithms/murmur2.ts";
+import * as fc from "../../support/fast-check.ts";
 
 // From Apache Kafka's UtilsTest.testMurmur2.
 const published: readonly (readonly [string, number])[] = [

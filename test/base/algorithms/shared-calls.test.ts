@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SharedCalls } from "../../../src/base/algorithms/shared-calls.js";
+import { SharedCalls } from "../../../src/base/algorithms/shared-calls.ts";
 
 test("callers that arrive during a call share the next one, also after a failure", async () => {
   const calls = new SharedCalls<number>();

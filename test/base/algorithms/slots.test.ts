@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Slots } from "../../../src/base/algorithms/slots.js";
-import { settle } from "../../support/fake-clock.js";
+import { Slots } from "../../../src/base/algorithms/slots.ts";
+import { settle } from "../../support/fake-clock.ts";
 
 test("tasks without a free slot get the released ones in the order of their requests", async () => {
   const slots = new Slots(2);

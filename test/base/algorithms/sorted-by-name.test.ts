@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SortedByName } from "../../../src/base/algorithms/sorted-by-name.js";
+import { SortedByName } from "../../../src/base/algorithms/sorted-by-name.ts";
 
 test("the list equals the sorted table after any changes, and only a read visits the table", () => {
   const table = new Map<string, { name: string; step: number }>();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TimeHeap } from "../../../src/base/algorithms/time-heap.js";
+import { TimeHeap } from "../../../src/base/algorithms/time-heap.ts";
 
 test("offsets leave the heap by time and then by offset, also after some were removed", () => {
   const timeOf = (offset: number): number => (offset * 389) % 100;

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
-import { freeBytesOf } from "../../../src/base/cluster/disk-room.js";
+import { freeBytesOf } from "../../../src/base/cluster/disk-room.ts";
 
 const MIB = 1024 * 1024;
 /** The statistics of a folder that a virtual machine shares: large transfers and small blocks. */

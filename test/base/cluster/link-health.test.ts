@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judgeLinks } from "../../../src/base/cluster/link-health.js";
+import { judgeLinks } from "../../../src/base/cluster/link-health.ts";
 
 /** Lets each running broker judge with the reports that reach it. A link is written like "1-2". */
 function judgeAll(running: readonly number[], ...broken: string[]): string[] {

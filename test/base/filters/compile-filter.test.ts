@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { compileFilter } from "../../../src/base/filters/compile-filter.js";
-import { MIB } from "../../../src/base/limits.js";
-import type { HeaderContent } from "../../../src/wire/codecs/records-codec.js";
-import * as fc from "../../support/fast-check.js";
-import { encoded, matches, matchesBody } from "./records.js";
+import { compileFilter } from "../../../src/base/filters/compile-filter.ts";
+import { MIB } from "../../../src/base/limits.ts";
+import type { HeaderContent } from "../../../src/wire/codecs/records-codec.ts";
+import * as fc from "../../support/fast-check.ts";
+import { encoded, matches, matchesBody } from "./records.ts";
 
 /** A condition as text, and as a function that returns undefined for unknown. */
 interface Case {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { compileFilter } from "../../../src/base/filters/compile-filter.js";
-import type { Filter } from "../../../src/base/filters/filter.js";
-import * as fc from "../../support/fast-check.js";
-import { matches } from "./records.js";
+import { compileFilter } from "../../../src/base/filters/compile-filter.ts";
+import type { Filter } from "../../../src/base/filters/filter.ts";
+import * as fc from "../../support/fast-check.ts";
+import { matches } from "./records.ts";
 
 function naive([level, ...pattern]: readonly string[], key: readonly string[]): boolean {
   if (level === undefined) return key.length === 0;

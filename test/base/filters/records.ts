@@ -1,6 +1,6 @@
-import { compileFilter, type RecordMatcher } from "../../../src/base/filters/compile-filter.js";
-import type { Filter } from "../../../src/base/filters/filter.js";
-import { type Content, type HeaderContent, RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
+import { compileFilter, type RecordMatcher } from "../../../src/base/filters/compile-filter.ts";
+import type { Filter } from "../../../src/base/filters/filter.ts";
+import { type Content, type HeaderContent, RecordsEncoder } from "../../../src/wire/codecs/records-codec.ts";
 
 /** Returns a `Records` message with one record. */
 export function encoded(key: Content, headers: readonly HeaderContent[] = [], value: Content = "value"): Buffer {

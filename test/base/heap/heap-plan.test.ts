@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { growthPercent, heapPlan, type MemoryFacts } from "../../../src/base/heap/heap-plan.js";
-import { MIB } from "../../../src/base/limits.js";
+import { growthPercent, heapPlan, type MemoryFacts } from "../../../src/base/heap/heap-plan.ts";
+import { MIB } from "../../../src/base/limits.ts";
 
 const GIB = 1024 * MIB;
 const planWith = (facts: Partial<MemoryFacts>) =>

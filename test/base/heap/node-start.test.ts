@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { plannedStart } from "../../../src/base/heap/node-start.js";
+import { plannedStart } from "../../../src/base/heap/node-start.ts";
 
 const PLAN = { memoryMib: 1_024, semiSpaceMibMax: 16, oldSpaceInitialMib: 96, oldSpaceMibMax: 696, v8Threads: 4 };
 const SEMI = "--max-semi-space-size=16";

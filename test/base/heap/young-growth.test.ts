@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { YoungGrowth } from "../../../src/base/heap/young-growth.js";
+import { YoungGrowth } from "../../../src/base/heap/young-growth.ts";
 
 /** Returns the factor after each collection. */
 function factorsAfter(pausesMs: readonly number[]): number[] {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { installedMetrics as metrics } from "../../../src/installed/metrics.js";
+import { installedMetrics as metrics } from "../../../src/installed/metrics.ts";
 
 test("the names of metrics follow the conventions of Prometheus", () => {
   for (const [name, metric] of Object.entries(metrics)) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PackedResults, viewOf } from "../../../src/base/queues/packed-results.js";
+import { PackedResults, viewOf } from "../../../src/base/queues/packed-results.ts";
 
 const letters = (length: number): string => Array.from({ length }, (_, at) => (at % 36).toString(36)).join("");
 const ASCII = [3, 0, 4, 7, 256, 257, 0].map(letters);

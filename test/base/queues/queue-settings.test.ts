@@ -4,7 +4,7 @@ import {
   checkQueueNumbers,
   checkQueueSettings,
   defaultQueueSettings,
-} from "../../../src/base/queues/queue-settings.js";
+} from "../../../src/base/queues/queue-settings.ts";
 
 test("a request for one lost lease is refused, but committed metadata with that setting is replayed", () => {
   assert.throws(

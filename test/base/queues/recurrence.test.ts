@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkRecurrence, nextOccurrence } from "../../../src/base/queues/recurrence.js";
+import { checkRecurrence, nextOccurrence } from "../../../src/base/queues/recurrence.ts";
 
 function occurrences(cron: string, after: string, timeZone = "Europe/Berlin"): string[] {
   let timeMs = Date.parse(after);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ConversionCache } from "../../../src/base/records/conversion-cache.js";
-import { settle } from "../../support/fake-clock.js";
+import { ConversionCache } from "../../../src/base/records/conversion-cache.ts";
+import { settle } from "../../support/fake-clock.ts";
 
 test("the cache drops its oldest entries, and keeps the newest one whatever its size", () => {
   const cache = new ConversionCache<number>(25_000, (bytes) => bytes);

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
-import { logIndex, offset, term } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { BodyFormat, endOffsetOf, type Frame } from "../../../src/base/records/frame.js";
+import { logIndex, offset, term } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import { BodyFormat, endOffsetOf, type Frame } from "../../../src/base/records/frame.ts";
 import {
   contentAt,
   decodeFrames,
@@ -14,9 +14,9 @@ import {
   isRecordIndexIntact,
   readFrameHeader,
   writeFrame,
-} from "../../../src/base/records/frame-codec.js";
-import * as fc from "../../support/fast-check.js";
-import { type Version1Fields, version1Frame } from "../../support/frames.js";
+} from "../../../src/base/records/frame-codec.ts";
+import * as fc from "../../support/fast-check.ts";
+import { type Version1Fields, version1Frame } from "../../support/frames.ts";
 
 /** As between brokers. */
 function encodeFrames(frames: readonly Frame[]): Buffer {

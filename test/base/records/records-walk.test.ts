@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { walkRecords } from "../../../src/base/records/records-walk.js";
-import { RecordsCursor, RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
-import * as fc from "../../support/fast-check.js";
+import { walkRecords } from "../../../src/base/records/records-walk.ts";
+import { RecordsCursor, RecordsEncoder } from "../../../src/wire/codecs/records-codec.ts";
+import * as fc from "../../support/fast-check.ts";
 
 const encode = (values: readonly Uint8Array[]): Buffer => {
   const encoder = new RecordsEncoder();

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AppendPlace } from "../../../src/base/scheduler/append-place.js";
-import { type ClientLane, Scheduler } from "../../../src/base/scheduler/scheduler.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import { AppendPlace } from "../../../src/base/scheduler/append-place.ts";
+import { type ClientLane, Scheduler } from "../../../src/base/scheduler/scheduler.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 /** Appends pass one server that needs `costMs` for each, and then a link. */
 function scene(path: { costMs: number; linkMs: number }, idleShare = 1) {

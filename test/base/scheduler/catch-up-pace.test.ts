@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CatchUpPace } from "../../../src/base/scheduler/catch-up-pace.js";
-import { Scheduler } from "../../../src/base/scheduler/scheduler.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
+import { CatchUpPace } from "../../../src/base/scheduler/catch-up-pace.ts";
+import { Scheduler } from "../../../src/base/scheduler/scheduler.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
 
 test("paced reads wait for their bytes and for a turn, and appear in the accounts", async () => {
   const clock = new FakeClock();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonInTurns } from "../../../src/base/scheduler/long-lists.js";
-import { immediateLane } from "../../support/immediate-lane.js";
+import { jsonInTurns } from "../../../src/base/scheduler/long-lists.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
 
 const rows = Array.from({ length: 1_000 }, (_, at) => ({ key: (at * 37) % 101, at }));
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Lane, Scheduler } from "../../../src/base/scheduler/scheduler.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import { type Lane, Scheduler } from "../../../src/base/scheduler/scheduler.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 /** A clock whose event loop turns only when the test says so. */
 class LoopClock extends FakeClock {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { finish } from "../../../src/base/scheduler/sliced.js";
-import { firstSliced, sortSliced } from "../../../src/base/scheduler/sort-sliced.js";
+import { finish } from "../../../src/base/scheduler/sliced.ts";
+import { firstSliced, sortSliced } from "../../../src/base/scheduler/sort-sliced.ts";
 
 test("a sliced sort equals the stable sort of the engine, and yields after few comparisons", () => {
   for (const length of [0, 1, 256, 257, 3_000]) {

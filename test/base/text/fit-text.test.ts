@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fitText, printable, widthOf } from "../../../src/base/text/fit-text.js";
-import { table } from "../../../src/cli/output/print.js";
+import { fitText, printable, widthOf } from "../../../src/base/text/fit-text.ts";
+import { table } from "../../../src/cli/output/print.ts";
 
 test("a text is cut between characters, and wide characters take two columns", () => {
   assert.equal(fitText("orders", 6), "orders");

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { recentText } from "../../../src/base/text/recent-text.js";
+import { recentText } from "../../../src/base/text/recent-text.ts";
 
 const read = (text: string): string | undefined => recentText(Buffer.from(`<${text}>`), 1, 1 + Buffer.byteLength(text));
 

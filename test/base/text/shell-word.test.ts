@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { servedQueueCommand } from "../../../src/base/queues/served-queue-guards.js";
-import { shellWord } from "../../../src/base/text/shell-word.js";
+import { servedQueueCommand } from "../../../src/base/queues/served-queue-guards.ts";
+import { shellWord } from "../../../src/base/text/shell-word.ts";
 
 test("a shell reads an odd name as it is, and a sentence gets no backquote or control character", () => {
   const names = ["Bob's", '"$HOME"', "a`b'c\\n", "two\nlines", "\u202eä1", "=ls", "*", ""];

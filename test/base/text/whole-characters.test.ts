@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { wholeCharacters } from "../../../src/base/text/whole-characters.js";
+import { wholeCharacters } from "../../../src/base/text/whole-characters.ts";
 
 test("the beginning of a text ends with a whole character, wherever it was cut", () => {
   const bytes = Buffer.from("aä€😀");

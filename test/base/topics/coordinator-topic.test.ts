@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MQTT_PARTITIONS, staggeredShare } from "../../../src/base/topics/coordinator-topic.js";
+import { MQTT_PARTITIONS, staggeredShare } from "../../../src/base/topics/coordinator-topic.ts";
 
 test("no two replicas of the MQTT coordinators on three brokers have nearly the same segment size", () => {
   const ids = Array.from({ length: MQTT_PARTITIONS }, (_, partition) => 1_000 + partition);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fencesWithin, growthSteps, lacksFences } from "../../../src/base/topics/growth-steps.js";
+import { fencesWithin, growthSteps, lacksFences } from "../../../src/base/topics/growth-steps.ts";
 
 const growths = [
   { from: 1, to: 2, fences: [7] },

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { partitionOfKey } from "../../../src/base/algorithms/murmur2.js";
+import { partitionOfKey } from "../../../src/base/algorithms/murmur2.ts";
 import {
   ancestorsOf,
   descendantsOf,
@@ -10,7 +10,7 @@ import {
   mergeGrowths,
   routedByOf,
   routeKey,
-} from "../../../src/base/topics/growth.js";
+} from "../../../src/base/topics/growth.ts";
 
 const first = { from: 2, to: 4, fences: [10, 11] };
 const second = { from: 4, to: 12, fences: [20, null, 0, 23] };

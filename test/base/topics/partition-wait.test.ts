@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describeWait } from "../../../src/base/topics/partition-wait.js";
+import { describeWait } from "../../../src/base/topics/partition-wait.ts";
 
 test("a wait names as much as is known", () => {
   const waits = [{ partition: 1, offset: 5_000, remaining: 1_200 }, { partition: 1, offset: 0 }, { partition: 1 }];

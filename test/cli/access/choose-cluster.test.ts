@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { chmodSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type ClusterFlags, chooseCluster, clusterOptions } from "../../../src/cli/access/choose-cluster.js";
-import { changeProfile, isExposed, type Profile, readProfile } from "../../../src/cli/access/profile.js";
-import { checkEnvironment } from "../../../src/node/settings.js";
-import { temporaryFolder } from "../../support/direct-files.js";
+import { type ClusterFlags, chooseCluster, clusterOptions } from "../../../src/cli/access/choose-cluster.ts";
+import { changeProfile, isExposed, type Profile, readProfile } from "../../../src/cli/access/profile.ts";
+import { checkEnvironment } from "../../../src/node/settings.ts";
+import { temporaryFolder } from "../../support/direct-files.ts";
 
 const settings = { brokers: ["a:1", "b:1"], caFile: "/ca.crt", user: "ann", token: "stored" };
 const profile: Profile = { name: "default", path: "/default.yaml", isChosen: false, settings };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
+import { QuireError } from "../../../src/base/errors.ts";
 import {
   checkedTestbedOptions,
   consumeJobs,
@@ -8,8 +8,8 @@ import {
   produceJobs,
   shares,
   testbedOptions,
-} from "../../../src/cli/bench/workload.js";
-import * as fc from "../../support/fast-check.js";
+} from "../../../src/cli/bench/workload.ts";
+import * as fc from "../../support/fast-check.ts";
 
 const TARGET = { connection: { brokers: ["127.0.0.1:1"] }, topic: "t" };
 const PRODUCING = {

@@ -3,9 +3,9 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { initAuthority } from "../../../src/cli/certs/authority.js";
-import { splitCertificates } from "../../../src/cli/certs/certificate.js";
-import { Workspace } from "./workspace.js";
+import { initAuthority } from "../../../src/cli/certs/authority.ts";
+import { splitCertificates } from "../../../src/cli/certs/certificate.ts";
+import { Workspace } from "./workspace.ts";
 
 const DAY_MS = 86_400_000;
 const expiryOf = (pem: string): number => Date.parse(new X509Certificate(pem).validTo);

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { mock } from "node:test";
-import { runCommandLine } from "../../../src/cli/command-line/run-command-line.js";
+import { runCommandLine } from "../../../src/cli/command-line/run-command-line.ts";
 
 /**
  * A temporary folder for `quire certs` and `quire init`. They run in this process, because a process for each would

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { exitCodeOf } from "../../../src/cli/command-line/exit-codes.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { exitCodeOf } from "../../../src/cli/command-line/exit-codes.ts";
 
 test("the exit code tells the kind of an error", () => {
   const codeOf = (reason: ConstructorParameters<typeof QuireError>[0]): number =>

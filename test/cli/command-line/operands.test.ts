@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { operandsFirst } from "../../../src/cli/command-line/operands.js";
+import { operandsFirst } from "../../../src/cli/command-line/operands.ts";
 
 test("operands after -- move to the place behind the words of the command", () => {
   const ordered = (line: string): string =>

@@ -1,5 +1,5 @@
 import type { TestContext } from "node:test";
-import { runCommandLine } from "../../../src/cli/command-line/run-command-line.js";
+import { runCommandLine } from "../../../src/cli/command-line/run-command-line.ts";
 
 /** Runs a command line in this process. Only for commands that end before they connect to a cluster. */
 export async function ran(

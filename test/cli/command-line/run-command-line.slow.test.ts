@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { NO_PROFILES, runQuire } from "../../support/run-quire.js";
-import { ran } from "./ran.js";
+import { NO_PROFILES, runQuire } from "../../support/run-quire.ts";
+import { ran } from "./ran.ts";
 
 const { XDG_CONFIG_HOME } = process.env;
 before(() => void Object.assign(process.env, NO_PROFILES));

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { systemClock } from "../../../src/base/system-ports.js";
-import { onStopSignal } from "../../../src/cli/command-line/signals.js";
-import { endWithNpm } from "../../../src/tools/local-cluster/local-cluster.js";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import { onStopSignal } from "../../../src/cli/command-line/signals.ts";
+import { endWithNpm } from "../../../src/tools/local-cluster/local-cluster.ts";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 

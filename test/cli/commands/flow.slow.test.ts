@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { InProcessCluster, STEADY_LEADERS } from "../../support/in-process-cluster.js";
-import { ReusedQuire } from "../../support/reused-quire.js";
+import { InProcessCluster, STEADY_LEADERS } from "../../support/in-process-cluster.ts";
+import { ReusedQuire } from "../../support/reused-quire.ts";
 
 let cluster: InProcessCluster;
 before(async () => {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { startFakeCluster } from "../../support/fake-broker.js";
-import type { FakeCluster } from "../../support/fake-cluster.js";
-import { ReusedQuire } from "../../support/reused-quire.js";
-import { type QuireResult, runQuire } from "../../support/run-quire.js";
+import { startFakeCluster } from "../../support/fake-broker.ts";
+import type { FakeCluster } from "../../support/fake-cluster.ts";
+import { ReusedQuire } from "../../support/reused-quire.ts";
+import { type QuireResult, runQuire } from "../../support/run-quire.ts";
 
 let cluster: FakeCluster;
 let stop: () => Promise<void>;

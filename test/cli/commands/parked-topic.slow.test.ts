@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { InProcessCluster } from "../../support/in-process-cluster.js";
-import { ReusedQuire } from "../../support/reused-quire.js";
-import { until } from "../../support/until.js";
+import { InProcessCluster } from "../../support/in-process-cluster.ts";
+import { ReusedQuire } from "../../support/reused-quire.ts";
+import { until } from "../../support/until.ts";
 
 test("the description of a topic marks a parked partition, and shows its offsets without an election", async (t) => {
   await using cluster = await InProcessCluster.start({

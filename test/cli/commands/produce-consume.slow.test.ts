@@ -6,12 +6,12 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { connect, text } from "../../../src/client/index.js";
-import { startFakeCluster } from "../../support/fake-broker.js";
-import type { FakeCluster } from "../../support/fake-cluster.js";
-import { ReusedQuire, type ReusedQuireOptions } from "../../support/reused-quire.js";
-import { type QuireResult, type RunQuireOptions, runQuire } from "../../support/run-quire.js";
-import { until, WAIT_MS_MAX } from "../../support/until.js";
+import { connect, text } from "../../../src/client/index.ts";
+import { startFakeCluster } from "../../support/fake-broker.ts";
+import type { FakeCluster } from "../../support/fake-cluster.ts";
+import { ReusedQuire, type ReusedQuireOptions } from "../../support/reused-quire.ts";
+import { type QuireResult, type RunQuireOptions, runQuire } from "../../support/run-quire.ts";
+import { until, WAIT_MS_MAX } from "../../support/until.ts";
 
 const reused = new ReusedQuire();
 let cluster: FakeCluster;
@@ -375,7 +375,7 @@ test("after --, a topic name may begin with a dash", async () => {
 
 test("--version prints the version of this package in every folder", async () => {
   writeFileSync(join(folder, "package.json"), JSON.stringify({ name: "somebody-elses", version: "9.9.9" }));
-  const { version } = JSON.parse(readFileSync(new URL("../../../../package.json", import.meta.url), "utf8")) as {
+  const { version } = JSON.parse(readFileSync(new URL("../../../package.json", import.meta.url), "utf8")) as {
     version: string;
   };
   assert.deepEqual(await runQuire(["--version"], { folder }), { code: 0, stdout: `${version}\n`, stderr: "" });

@@ -3,8 +3,8 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { InProcessCluster } from "../../support/in-process-cluster.js";
-import { ReusedQuire } from "../../support/reused-quire.js";
+import { InProcessCluster } from "../../support/in-process-cluster.ts";
+import { ReusedQuire } from "../../support/reused-quire.ts";
 
 let folder: string;
 const reused = new ReusedQuire();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { completeText } from "../../../src/cli/commands/topic-describe.js";
+import { completeText } from "../../../src/cli/commands/topic-describe.ts";
 
 test("replicas in an unknown condition are not shown as incomplete", () => {
   const unknown = { nodeId: 2, condition: "unknown" } as const;

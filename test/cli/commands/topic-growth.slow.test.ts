@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { connect } from "../../../src/client/index.js";
-import { ReusedQuire, type ReusedQuireOptions } from "../../support/reused-quire.js";
-import { startTransactionBroker } from "../../support/transaction-broker.js";
-import { until } from "../../support/until.js";
+import { connect } from "../../../src/client/index.ts";
+import { ReusedQuire, type ReusedQuireOptions } from "../../support/reused-quire.ts";
+import { startTransactionBroker } from "../../support/transaction-broker.ts";
+import { until } from "../../support/until.ts";
 
 const commands = new ReusedQuire();
 after(() => commands.close());

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ReusedQuire } from "../../support/reused-quire.js";
-import { runQuire } from "../../support/run-quire.js";
-import { until } from "../../support/stubs.js";
-import { startTransactionBroker } from "../../support/transaction-broker.js";
+import { ReusedQuire } from "../../support/reused-quire.ts";
+import { runQuire } from "../../support/run-quire.ts";
+import { until } from "../../support/stubs.ts";
+import { startTransactionBroker } from "../../support/transaction-broker.ts";
 
 test("an open transaction is listed and holds up consume, which names it and ends after the abort", async (t) => {
   const { address, orders, open } = await startTransactionBroker(t);

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
-import { HeldText } from "../../../src/cli/documents/held-text.js";
-import { type InputOptions, readInput } from "../../../src/cli/documents/read-input.js";
-import { inputChoicesOf } from "../../../src/cli/options/input-options.js";
-import * as fc from "../../support/fast-check.js";
+import { HeldText } from "../../../src/cli/documents/held-text.ts";
+import { type InputOptions, readInput } from "../../../src/cli/documents/read-input.ts";
+import { inputChoicesOf } from "../../../src/cli/options/input-options.ts";
+import * as fc from "../../support/fast-check.ts";
 
 const interrupted = new AbortController().signal;
 const [json, pipe] = [{ fileName: "a.json" }, { fileName: "standard input" }];

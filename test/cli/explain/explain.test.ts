@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { type Explanation, explainDurability } from "../../../src/base/topics/explain-durability.js";
-import { type QuorumSettings, quorumProblem } from "../../../src/base/topics/quorum-settings.js";
-import { tolerance } from "../../../src/base/topics/tolerance.js";
-import { currentTolerance } from "../../../src/cli/explain/current-tolerance.js";
-import { currentToleranceText } from "../../../src/cli/explain/explanation-text.js";
-import type { ReplicaCondition } from "../../../src/client/index.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { type Explanation, explainDurability } from "../../../src/base/topics/explain-durability.ts";
+import { type QuorumSettings, quorumProblem } from "../../../src/base/topics/quorum-settings.ts";
+import { tolerance } from "../../../src/base/topics/tolerance.ts";
+import { currentTolerance } from "../../../src/cli/explain/current-tolerance.ts";
+import { currentToleranceText } from "../../../src/cli/explain/explanation-text.ts";
+import type { ReplicaCondition } from "../../../src/client/index.ts";
 
 /** All settings up to N=7, valid or not. */
 const everySetting: QuorumSettings[] = [];

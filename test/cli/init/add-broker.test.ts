@@ -4,9 +4,9 @@ import { appendFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { kafkaConfig } from "../../../src/protocols/kafka/model/kafka-settings.js";
-import { Workspace } from "../certs/workspace.js";
-import { configOf, fileOf } from "./config-of.js";
+import { kafkaConfig } from "../../../src/protocols/kafka/model/kafka-settings.ts";
+import { Workspace } from "../certs/workspace.ts";
+import { configOf, fileOf } from "./config-of.ts";
 
 test("a new machine gets the settings of the cluster with its own identity, and a refusal writes nothing", async () => {
   using space = new Workspace();

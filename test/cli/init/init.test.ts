@@ -5,12 +5,12 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { namesIn } from "../../../src/cli/certs/files.js";
-import { resolve } from "../../../src/node/settings.js";
-import { readSettingsFile } from "../../../src/server/config/read-file.js";
-import type { Config } from "../../../src/server/config/settings.js";
-import { nodeIdsIn } from "../../../src/wire/tls/certificate-names.js";
-import { Workspace } from "../certs/workspace.js";
+import { namesIn } from "../../../src/cli/certs/files.ts";
+import { resolve } from "../../../src/node/settings.ts";
+import { readSettingsFile } from "../../../src/server/config/read-file.ts";
+import type { Config } from "../../../src/server/config/settings.ts";
+import { nodeIdsIn } from "../../../src/wire/tls/certificate-names.ts";
+import { Workspace } from "../certs/workspace.ts";
 
 const configIn = (path: string): Config => resolve({ file: readSettingsFile(path) }).config;
 const configOf = (space: Workspace, nodeId: number): Config =>

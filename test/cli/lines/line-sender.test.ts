@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { decodeText } from "../../../src/cli/lines/decode-text.js";
-import { LineSender } from "../../../src/cli/lines/line-sender.js";
-import { decodedLines, INPUT_BYTES_MAX, numbered } from "../../../src/cli/lines/split-lines.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { decodeText } from "../../../src/cli/lines/decode-text.ts";
+import { LineSender } from "../../../src/cli/lines/line-sender.ts";
+import { decodedLines, INPUT_BYTES_MAX, numbered } from "../../../src/cli/lines/split-lines.ts";
 
 interface Sent {
   readonly key: string | undefined;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isBlank, type LineFormat, parseLine } from "../../../src/cli/lines/parse-line.js";
-import { DEEP_JSON } from "../../support/extreme-values.js";
-import { assertUsageError } from "../usage-error.js";
+import { isBlank, type LineFormat, parseLine } from "../../../src/cli/lines/parse-line.ts";
+import { DEEP_JSON } from "../../support/extreme-values.ts";
+import { assertUsageError } from "../usage-error.ts";
 
 const separator: LineFormat = { kind: "separator", separator: ":" };
 const field: LineFormat = { kind: "field", field: "id" };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { recordFilter } from "../../../src/cli/lines/record-filter.js";
+import { recordFilter } from "../../../src/cli/lines/record-filter.ts";
 
 const finds = (filter: string, value: string, key?: string, headers: Readonly<Record<string, string>> = {}): boolean =>
   recordFilter(filter)({

@@ -3,10 +3,10 @@ import { Readable } from "node:stream";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import iconv from "iconv-lite";
-import { decodeText } from "../../../src/cli/lines/decode-text.js";
-import { binaryLines, decodedLines } from "../../../src/cli/lines/split-lines.js";
-import { encodingNamed } from "../../../src/server/config/decoder.js";
-import * as fc from "../../support/fast-check.js";
+import { decodeText } from "../../../src/cli/lines/decode-text.ts";
+import { binaryLines, decodedLines } from "../../../src/cli/lines/split-lines.ts";
+import { encodingNamed } from "../../../src/server/config/decoder.ts";
+import * as fc from "../../support/fast-check.ts";
 
 async function* textLines(input: AsyncIterable<Buffer | string>, stated?: string, bytesMax?: number) {
   yield* decodedLines(await decodeText(input, stated), bytesMax);

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Latest } from "../../../src/cli/live/latest.js";
-import { runLive } from "../../../src/cli/live/run-live.js";
-import { watchView } from "../../../src/cli/live/show-report.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
-import { FakeTerminal } from "../../support/fake-terminal.js";
+import { Latest } from "../../../src/cli/live/latest.ts";
+import { runLive } from "../../../src/cli/live/run-live.ts";
+import { watchView } from "../../../src/cli/live/show-report.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
+import { FakeTerminal } from "../../support/fake-terminal.ts";
 
 /** Starts a view that shows `text`, which can be a number of lines or an error. */
 function startWatch(terminal: FakeTerminal, get: () => Promise<string>) {

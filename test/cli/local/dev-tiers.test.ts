@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { prepareDevTiers } from "../../../src/cli/local/dev-tiers.js";
+import { prepareDevTiers } from "../../../src/cli/local/dev-tiers.ts";
 
 test("quire dev keeps the store of an earlier run, and uses that of the environment only with --tiered", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-test-"));

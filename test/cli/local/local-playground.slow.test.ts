@@ -5,12 +5,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { LocalPlayground } from "../../../src/cli/local/local-playground.js";
-import { connect } from "../../../src/client/index.js";
-import { BrokerProcess } from "../../../src/tools/local-cluster/broker-process.js";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { pretendPlatform } from "../../support/pretend-platform.js";
-import { until } from "../../support/until.js";
+import { LocalPlayground } from "../../../src/cli/local/local-playground.ts";
+import { connect } from "../../../src/client/index.ts";
+import { BrokerProcess } from "../../../src/tools/local-cluster/broker-process.ts";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { pretendPlatform } from "../../support/pretend-platform.ts";
+import { until } from "../../support/until.ts";
 
 test("a broker can be paused, resumed, killed and started again, and a paused one can be stopped", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-playground-"));
@@ -75,7 +75,7 @@ test("a broker can be paused, resumed, killed and started again, and a paused on
 });
 
 test("a suspended process continues when the process that has suspended it is killed", async (t) => {
-  const module = new URL("../../../src/cli/local/resume-on-exit.js", import.meta.url).href;
+  const module = new URL("../../../src/cli/local/resume-on-exit.ts", import.meta.url).href;
   // The inner process ends when the channel to its parent closes, like a broker.
   const script = `import { spawn } from "node:child_process";
     import { resumeOnExit } from ${JSON.stringify(module)};

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
-import { startServerConsole } from "../../../src/cli/local/server-console.js";
-import { resolve } from "../../../src/node/settings.js";
-import { recordingLogger } from "../../support/recording-logger.js";
+import { startServerConsole } from "../../../src/cli/local/server-console.ts";
+import { resolve } from "../../../src/node/settings.ts";
+import { recordingLogger } from "../../support/recording-logger.ts";
 
 test("a broker whose default port for HTTP is in use runs without HTTP, and one whose chosen port is in use does not start", async (context) => {
   const other = createServer().listen(0, "127.0.0.1");

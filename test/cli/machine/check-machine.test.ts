@@ -3,12 +3,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { checkMachine } from "../../../src/cli/machine/check-machine.js";
-import { encodeCheckedJson } from "../../../src/core/storage/checked-json.js";
-import { newBrokers } from "../../../src/node/new-brokers.js";
-import { resolve } from "../../../src/node/settings.js";
-import { machineBrokers } from "../../../src/server/config/machine-brokers.js";
-import { makeCertificates } from "../../support/certificates.js";
+import { checkMachine } from "../../../src/cli/machine/check-machine.ts";
+import { encodeCheckedJson } from "../../../src/core/storage/checked-json.ts";
+import { newBrokers } from "../../../src/node/new-brokers.ts";
+import { resolve } from "../../../src/node/settings.ts";
+import { machineBrokers } from "../../../src/server/config/machine-brokers.ts";
+import { makeCertificates } from "../../support/certificates.ts";
 
 const check = (content: object): void => checkMachine(resolve({ file: { name: "quire.yaml", content } }).config);
 

@@ -1,8 +1,8 @@
 /** Allocates 1 GiB of buffers that die at once, and prints how many of them were in memory at most, in MiB. */
-import { KIB, MIB } from "../../../src/base/limits.js";
-import { silentLogger } from "../../../src/base/ports.js";
-import { fitHeap } from "../../../src/cli/machine/fit-heap.js";
-import { resolve } from "../../../src/node/settings.js";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { fitHeap } from "../../../src/cli/machine/fit-heap.ts";
+import { resolve } from "../../../src/node/settings.ts";
 
 fitHeap(resolve({}).config, silentLogger);
 let mostBytes = 0;

@@ -4,9 +4,9 @@
  */
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
-import { silentLogger } from "../../../src/base/ports.js";
-import { fitHeap } from "../../../src/cli/machine/fit-heap.js";
-import { resolve } from "../../../src/node/settings.js";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { fitHeap } from "../../../src/cli/machine/fit-heap.ts";
+import { resolve } from "../../../src/node/settings.ts";
 
 fitHeap(resolve({ environment: {}, flags: {} }).config, silentLogger);
 const worker = new Worker(

@@ -3,9 +3,9 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { BrokerProcess } from "../../../src/tools/local-cluster/broker-process.js";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { until } from "../../support/until.js";
+import { BrokerProcess } from "../../../src/tools/local-cluster/broker-process.ts";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { until } from "../../support/until.ts";
 
 test("if the first broker cannot use its folder, no new broker starts, and the log says what the folder must keep", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-machine-"));

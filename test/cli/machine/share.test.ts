@@ -4,18 +4,18 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
-import { silentLogger } from "../../../src/base/ports.js";
-import { systemClock } from "../../../src/base/system-ports.js";
-import { share } from "../../../src/cli/machine/share.js";
-import { SharedPorts } from "../../../src/cli/machine/shared-ports.js";
-import { UseRelay } from "../../../src/cli/machine/use-relay.js";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { until } from "../../support/until.js";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import { share } from "../../../src/cli/machine/share.ts";
+import { SharedPorts } from "../../../src/cli/machine/shared-ports.ts";
+import { UseRelay } from "../../../src/cli/machine/use-relay.ts";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { until } from "../../support/until.ts";
 
 /** Greets each connection. A line on its input makes it use up its file descriptors, and the next one frees them. */
 const BROKER = `
   import { closeSync, openSync } from "node:fs";
-  import { supervisorPorts } from "${new URL("../../../src/cli/machine/supervisor-ports.js", import.meta.url)}";
+  import { supervisorPorts } from "${new URL("../../../src/cli/machine/supervisor-ports.ts", import.meta.url)}";
   await supervisorPorts().receiveSockets(process.argv[1], (socket) => socket.end("hello"));
   const held = [];
   process.stdin.on("data", () => {

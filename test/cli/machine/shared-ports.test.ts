@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
-import { silentLogger } from "../../../src/base/ports.js";
-import type { ToBroker } from "../../../src/cli/machine/machine-messages.js";
-import { SharedPorts } from "../../../src/cli/machine/shared-ports.js";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { until } from "../../support/until.js";
+import { silentLogger } from "../../../src/base/ports.ts";
+import type { ToBroker } from "../../../src/cli/machine/machine-messages.ts";
+import { SharedPorts } from "../../../src/cli/machine/shared-ports.ts";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { until } from "../../support/until.ts";
 
 async function sharedPort(context: TestContext) {
   const [port = 0] = await freePorts(1);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { silentLogger } from "../../../src/base/ports.js";
-import { type ChildEvents, Supervisor } from "../../../src/cli/machine/supervisor.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { type ChildEvents, Supervisor } from "../../../src/cli/machine/supervisor.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 const CRASH = { how: "SIGKILL", isClean: false };
 const CLEAN = { how: "exit code 0", isClean: true };

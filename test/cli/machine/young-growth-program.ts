@@ -1,9 +1,9 @@
 /** Fits the heap like a broker. Prints the capacity of the space for new objects in MiB, before and after two loads. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { getHeapSpaceStatistics } from "node:v8";
-import { silentLogger } from "../../../src/base/ports.js";
-import { fitHeap } from "../../../src/cli/machine/fit-heap.js";
-import { resolve } from "../../../src/node/settings.js";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { fitHeap } from "../../../src/cli/machine/fit-heap.ts";
+import { resolve } from "../../../src/node/settings.ts";
 
 /**
  * While V8 marks the whole heap, it lets the space overflow instead of collecting it, so this collects it first.

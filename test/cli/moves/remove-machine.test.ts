@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findMachine } from "../../../src/cli/moves/find-machine.js";
-import { removalsOf } from "../../../src/cli/moves/remove-machine.js";
-import type { BrokerDescription } from "../../../src/client/index.js";
-import { checkRemovals } from "../../../src/node/check-removals.js";
+import { findMachine } from "../../../src/cli/moves/find-machine.ts";
+import { removalsOf } from "../../../src/cli/moves/remove-machine.ts";
+import type { BrokerDescription } from "../../../src/client/index.ts";
+import { checkRemovals } from "../../../src/node/check-removals.ts";
 
 const brokersOf = (...nodeIds: number[]) =>
   nodeIds.map(

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { filterOf } from "../../../src/cli/options/filter-options.js";
+import { filterOf } from "../../../src/cli/options/filter-options.ts";
 
 const NONE = { key: undefined, "level-separator": undefined, where: undefined };
 

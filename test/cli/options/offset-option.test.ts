@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseOffsetOption } from "../../../src/cli/options/offset-option.js";
-import { assertUsageError } from "../usage-error.js";
+import { parseOffsetOption } from "../../../src/cli/options/offset-option.ts";
+import { assertUsageError } from "../usage-error.ts";
 
 const parse = (text: string, nowMs = 0): unknown => parseOffsetOption("from", text, nowMs);
 

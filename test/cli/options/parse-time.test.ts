@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseJsonRecord } from "../../../src/cli/lines/json-record.js";
-import { parseTime } from "../../../src/cli/options/parse-time.js";
-import { flowOfJson } from "../../../src/cli/queues/flow-of-json.js";
+import { parseJsonRecord } from "../../../src/cli/lines/json-record.ts";
+import { parseTime } from "../../../src/cli/options/parse-time.ts";
+import { flowOfJson } from "../../../src/cli/queues/flow-of-json.ts";
 
 test("a time without a zone is local, and so is a date", () => {
   assert.deepEqual(parseTime("2028-02-29"), new Date(2028, 1, 29));

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { durationWithin, parsePlace, priorityOf } from "../../../src/cli/options/job-options.js";
-import { checkQueueChange, queueSettingsFrom } from "../../../src/cli/options/queue-settings.js";
-import { deadLetterChoice } from "../../../src/cli/queues/dead-letter-choice.js";
-import type { QueueSummary } from "../../../src/client/index.js";
+import { durationWithin, parsePlace, priorityOf } from "../../../src/cli/options/job-options.ts";
+import { checkQueueChange, queueSettingsFrom } from "../../../src/cli/options/queue-settings.ts";
+import { deadLetterChoice } from "../../../src/cli/queues/dead-letter-choice.ts";
+import type { QueueSummary } from "../../../src/client/index.ts";
 
 type Args = Parameters<typeof queueSettingsFrom>[0];
 const settings = (args: Partial<Args>) => queueSettingsFrom(args as Args);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { countOf, durationOf, sizeOf } from "../../../src/cli/options/unit-options.js";
+import { countOf, durationOf, sizeOf } from "../../../src/cli/options/unit-options.ts";
 
 test("an ambiguous flag has the value that release 0.2.0 gave it, and a warning names that value", (context) => {
   const stderr = context.mock.method(console, "error", () => {});

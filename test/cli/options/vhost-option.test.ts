@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { topicOf } from "../../../src/cli/options/vhost-option.js";
-import type { Quire } from "../../../src/client/index.js";
+import { topicOf } from "../../../src/cli/options/vhost-option.ts";
+import type { Quire } from "../../../src/client/index.ts";
 
 test("the topic of a stream is found also with brokers that have no display names", async () => {
   const topics = [

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonTextWith } from "../../../src/cli/output/json-text-with.js";
-import { jsonText } from "../../../src/cli/output/print.js";
-import * as fc from "../../support/fast-check.js";
+import { jsonTextWith } from "../../../src/cli/output/json-text-with.ts";
+import { jsonText } from "../../../src/cli/output/print.ts";
+import * as fc from "../../support/fast-check.ts";
 
 test("stored JSON is laid out like any other value, whatever its own layout", async () => {
   const values = fc.jsonValue({ maxDepth: 5, stringUnit: "binary" });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { prose, table } from "../../../src/cli/output/print.js";
+import { prose, table } from "../../../src/cli/output/print.ts";
 
 test("a table has aligned columns without lines", () => {
   assert.equal(

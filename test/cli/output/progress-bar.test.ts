@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { systemClock } from "../../../src/base/system-ports.js";
-import { showProgressBar } from "../../../src/cli/output/progress-bar.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import { showProgressBar } from "../../../src/cli/output/progress-bar.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 test("without a terminal, long work prints a line every 30 seconds if it asks for that", (t) => {
   const clock = new FakeClock();

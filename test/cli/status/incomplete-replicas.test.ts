@@ -6,8 +6,8 @@ import {
   metadataNote,
   missingInCluster,
   missingInTopic,
-} from "../../../src/cli/status/incomplete-replicas.js";
-import type { ClusterDescription, ReplicaCondition, TopicDescription } from "../../../src/client/index.js";
+} from "../../../src/cli/status/incomplete-replicas.ts";
+import type { ClusterDescription, ReplicaCondition, TopicDescription } from "../../../src/client/index.ts";
 
 type Broker = ClusterDescription["brokers"][number];
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../src/base/feature-level.js";
-import { listenerAdvice } from "../../../src/cli/status/listener-status.js";
+import { features } from "../../../src/base/feature-level.ts";
+import { listenerAdvice } from "../../../src/cli/status/listener-status.ts";
 
 const adviceFor = (...addresses: (string | undefined)[]) =>
   listenerAdvice({

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { holdProcess, systemClock } from "../../../src/base/system-ports.js";
-import { untilComplete } from "../../../src/cli/status/until-complete.js";
-import type { Quire } from "../../../src/client/index.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { holdProcess, systemClock } from "../../../src/base/system-ports.ts";
+import { untilComplete } from "../../../src/cli/status/until-complete.ts";
+import type { Quire } from "../../../src/client/index.ts";
 
 test("the timeout includes the time to connect and the last request, which does not hide the cause", async (t) => {
   t.after(holdProcess());

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { upgradeAdvice } from "../../../src/cli/status/upgrade-advice.js";
-import type { ClusterDescription } from "../../../src/client/index.js";
+import { upgradeAdvice } from "../../../src/cli/status/upgrade-advice.ts";
+import type { ClusterDescription } from "../../../src/client/index.ts";
 
 const broker = (nodeId: number, featureLevel?: number): ClusterDescription["brokers"][number] => ({
   ...{

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
+import { QuireError } from "../../../src/base/errors.ts";
 import {
   allowsRestart,
   criticalLines,
   furtherCriticalLines,
   isHealthy,
   isServing,
-} from "../../../src/cli/status/critical-problems.js";
-import { waitForCluster } from "../../../src/cli/status/wait-for-cluster.js";
-import type { ClusterStatus, Problem, Quire } from "../../../src/client/index.js";
-import { viewOf } from "../../support/broker-views.js";
+} from "../../../src/cli/status/critical-problems.ts";
+import { waitForCluster } from "../../../src/cli/status/wait-for-cluster.ts";
+import type { ClusterStatus, Problem, Quire } from "../../../src/client/index.ts";
+import { viewOf } from "../../support/broker-views.ts";
 
 const HEALTHY: ClusterStatus = { ...viewOf(1, [2, 3]).cluster, answeredBy: [1, 2, 3], brokenLinks: [], problems: [] };
 

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { widthOf } from "../../../src/base/text/fit-text.js";
-import { displayName } from "../../../src/base/topics/display-name.js";
-import { Latest } from "../../../src/cli/live/latest.js";
-import { runLive } from "../../../src/cli/live/run-live.js";
-import { textOf } from "../../../src/cli/live/styled-line.js";
-import { topView } from "../../../src/cli/top/run-top.js";
-import { plainLines } from "../../../src/cli/top/top-lines.js";
-import { type StatisticsSource, takeSample } from "../../../src/cli/top/top-sample.js";
-import { INITIAL_STATE } from "../../../src/cli/top/top-state.js";
+import { widthOf } from "../../../src/base/text/fit-text.ts";
+import { displayName } from "../../../src/base/topics/display-name.ts";
+import { Latest } from "../../../src/cli/live/latest.ts";
+import { runLive } from "../../../src/cli/live/run-live.ts";
+import { textOf } from "../../../src/cli/live/styled-line.ts";
+import { topView } from "../../../src/cli/top/run-top.ts";
+import { plainLines } from "../../../src/cli/top/top-lines.ts";
+import { type StatisticsSource, takeSample } from "../../../src/cli/top/top-sample.ts";
+import { INITIAL_STATE } from "../../../src/cli/top/top-state.ts";
 import type {
   BrokerStatistics,
   ClusterStatistics,
@@ -16,10 +16,10 @@ import type {
   Problem,
   QueueStatistics,
   TopicStatistics,
-} from "../../../src/client/index.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
-import { FakeTerminal } from "../../support/fake-terminal.js";
-import { withTerminal } from "../../support/with-terminal.js";
+} from "../../../src/client/index.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
+import { FakeTerminal } from "../../support/fake-terminal.ts";
+import { withTerminal } from "../../support/with-terminal.ts";
 
 const NOW_MS = 1_700_000_000_000;
 const traffic = { recordsIn: 1_200, bytesIn: 2_097_152, recordsOut: 2_400, bytesOut: 4_194_304 };

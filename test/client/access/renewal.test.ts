@@ -1,11 +1,11 @@
 /** Moments of renewals and refusals that a real broker cannot be made to meet. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { silentLogger } from "../../../src/base/ports.js";
-import { Credentials } from "../../../src/client/access/credentials.js";
-import { QuireError, text } from "../../../src/client/index.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { connected, gate, until } from "../harness.js";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { Credentials } from "../../../src/client/access/credentials.ts";
+import { QuireError, text } from "../../../src/client/index.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { connected, gate, until } from "../harness.ts";
 
 const jwtUntil = (expiresMs: number): string =>
   `e30.${Buffer.from(JSON.stringify({ exp: expiresMs / 1_000 })).toString("base64url")}.c2ln`;

@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { inspect, promisify } from "node:util";
 import * as grpc from "@grpc/grpc-js";
-import { type ConnectOptions, connect, type QuireError } from "../../../src/client/index.js";
-import { resolveOptions } from "../../../src/client/options/connect-options.js";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { clusterService, securityService } from "../../../src/wire/services.js";
-import { type CertificateFiles, makeCertificates } from "../../support/certificates.js";
-import { until } from "../../support/until.js";
+import { type ConnectOptions, connect, type QuireError } from "../../../src/client/index.ts";
+import { resolveOptions } from "../../../src/client/options/connect-options.ts";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { clusterService, securityService } from "../../../src/wire/services.ts";
+import { type CertificateFiles, makeCertificates } from "../../support/certificates.ts";
+import { until } from "../../support/until.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quire-test-"));
 after(() => rmSync(folder, { recursive: true }));

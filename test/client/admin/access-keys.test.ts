@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Security } from "../../../src/client/admin/security.js";
-import type { Calls } from "../../../src/client/connection/calls.js";
-import { resolveOptions } from "../../../src/client/options/connect-options.js";
-import { securityService } from "../../../src/wire/services.js";
+import { Security } from "../../../src/client/admin/security.ts";
+import type { Calls } from "../../../src/client/connection/calls.ts";
+import { resolveOptions } from "../../../src/client/options/connect-options.ts";
+import { securityService } from "../../../src/wire/services.ts";
 
 test("the API token that an older broker creates in place of an access key is revoked", async (t) => {
   const call = t.mock.fn(async (_method: unknown, _request: unknown) => ({

@@ -6,8 +6,8 @@ import {
   isUpheld,
   type MergedViews,
   mergeViews,
-} from "../../../src/client/admin/merge-views.js";
-import { viewOf } from "../../support/broker-views.js";
+} from "../../../src/client/admin/merge-views.ts";
+import { viewOf } from "../../support/broker-views.ts";
 
 function merge(...views: readonly BrokerView[]): MergedViews {
   const [first, ...others] = chooseExaminers(views);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connected } from "../harness.js";
+import { connected } from "../harness.ts";
 
 test("during an upgrade, statistics come from a broker that has them", async (context) => {
   const { cluster, quire } = await connected(context);

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { BackupCalls, type BackupPartition } from "../../../src/client/backup/backup-calls.js";
-import { type BackupClient, LeaderCalls } from "../../../src/client/backup/leader-calls.js";
-import { toStatus } from "../../../src/wire/status.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { BackupCalls, type BackupPartition } from "../../../src/client/backup/backup-calls.ts";
+import { type BackupClient, LeaderCalls } from "../../../src/client/backup/leader-calls.ts";
+import { toStatus } from "../../../src/wire/status.ts";
 
 const answering = (response: object): BackupCalls =>
   new BackupCalls({

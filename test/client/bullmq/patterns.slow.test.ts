@@ -1,8 +1,8 @@
 /** Runs the code of docs/move-in/bullmq.md as it is printed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Guide } from "../../support/guide.js";
-import { MINUTE_MS, setUp } from "./set-up.js";
+import { Guide } from "../../support/guide.ts";
+import { MINUTE_MS, setUp } from "./set-up.ts";
 
 const guide = new Guide("docs/move-in/bullmq.md");
 

@@ -1,5 +1,5 @@
 import type { TestContext } from "node:test";
-import { startTestCluster } from "../../../src/testing/index.js";
+import { startTestCluster } from "../../../src/testing/index.ts";
 
 export const GROUP = "workers";
 export const MINUTE_MS = 60_000;

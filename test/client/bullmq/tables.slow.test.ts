@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
-import type { Job, OnChildFailure, Transaction } from "../../../src/client/index.js";
-import { hang, Scenario } from "../../simulation/scenarios/scenario.js";
-import { Inbox } from "../../testing/support.js";
-import { GROUP, MINUTE_MS, setUp } from "./set-up.js";
+import type { Job, OnChildFailure, Transaction } from "../../../src/client/index.ts";
+import { hang, Scenario } from "../../simulation/scenarios/scenario.ts";
+import { Inbox } from "../../testing/support.ts";
+import { GROUP, MINUTE_MS, setUp } from "./set-up.ts";
 
 const untilAborted = (_: unknown, { signal }: Job<unknown>): Promise<unknown> => once(signal, "abort");
 

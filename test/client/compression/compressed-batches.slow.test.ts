@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { crc32, gzipSync } from "node:zlib";
-import { MIB } from "../../../src/base/limits.js";
-import { Compression } from "../../../src/base/records/record-batch.js";
-import { bytes, type CompressionName, connect, QuireError, text } from "../../../src/client/index.js";
-import type { RecordBatch } from "../../../src/wire/messages/messages.js";
-import { batchOf } from "../../support/batches.js";
-import { connected, connectTo } from "../harness.js";
+import { MIB } from "../../../src/base/limits.ts";
+import { Compression } from "../../../src/base/records/record-batch.ts";
+import { bytes, type CompressionName, connect, QuireError, text } from "../../../src/client/index.ts";
+import type { RecordBatch } from "../../../src/wire/messages/messages.ts";
+import { batchOf } from "../../support/batches.ts";
+import { connected, connectTo } from "../harness.ts";
 
 const NAMES: readonly CompressionName[] = ["gzip", "lz4", "zstd"];
 const VALUES = Array.from({ length: 500 }, (_, at) => `{"customer":"customer ${at % 7}","state":"paid","at":${at}}`);

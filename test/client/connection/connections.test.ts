@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { systemClock } from "../../../src/base/system-ports.js";
-import { Connections } from "../../../src/client/connection/connections.js";
-import { QuireError } from "../../../src/client/index.js";
-import type { Channel } from "../../../src/wire/transport.js";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import { Connections } from "../../../src/client/connection/connections.ts";
+import { QuireError } from "../../../src/client/index.ts";
+import type { Channel } from "../../../src/wire/transport.ts";
 
 /** Channels that never connect. */
 function dial(): Channel {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Condition } from "../../../src/client/connection/broker-checks.js";
-import { othersInTurn } from "../../../src/client/connection/broker-waits.js";
-import { LeaderSearch } from "../../../src/client/connection/leader-search.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import type { Condition } from "../../../src/client/connection/broker-checks.ts";
+import { othersInTurn } from "../../../src/client/connection/broker-waits.ts";
+import { LeaderSearch } from "../../../src/client/connection/leader-search.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 const STALL_MS = 1_000;
 const BROKERS = [..."1234567"];

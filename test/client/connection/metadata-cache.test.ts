@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MetadataCache } from "../../../src/client/connection/metadata-cache.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import { MetadataCache } from "../../../src/client/connection/metadata-cache.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 test("a leader with a lower term never replaces one with a higher term", () => {
   const cache = new MetadataCache(new FakeClock());

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { systemClock } from "../../../src/base/system-ports.js";
-import { MetadataStream } from "../../../src/client/connection/metadata-stream.js";
-import type { WatchMetadataRequest } from "../../../src/wire/generated/messages.js";
-import type { Channel } from "../../../src/wire/transport.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import { MetadataStream } from "../../../src/client/connection/metadata-stream.ts";
+import type { WatchMetadataRequest } from "../../../src/wire/generated/messages.ts";
+import type { Channel } from "../../../src/wire/transport.ts";
 
 test("requests that change faster than the broker responds do not keep out its responses", () => {
   const calls: { readonly topics: readonly string[]; readonly answers: EventEmitter; isCancelled: boolean }[] = [];

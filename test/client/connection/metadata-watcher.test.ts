@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { type TestContext, test } from "node:test";
-import { silentLogger } from "../../../src/base/ports.js";
-import { MetadataCache } from "../../../src/client/connection/metadata-cache.js";
-import { MetadataWatcher, type MetadataWatcherParts } from "../../../src/client/connection/metadata-watcher.js";
-import type { WatchMetadataRequest } from "../../../src/wire/generated/messages.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { MetadataCache } from "../../../src/client/connection/metadata-cache.ts";
+import { MetadataWatcher, type MetadataWatcherParts } from "../../../src/client/connection/metadata-watcher.ts";
+import type { WatchMetadataRequest } from "../../../src/wire/generated/messages.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
 
 function watching(context: TestContext, addresses = ["b:1"]) {
   const clock = new FakeClock();

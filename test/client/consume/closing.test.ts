@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { gate, until, withRecords } from "../harness.js";
+import { gate, until, withRecords } from "../harness.ts";
 
 test("with commit before, close retries a failed record and processes the others that are committed", async (context) => {
   const { cluster, topic } = await withRecords(context, 1, 5);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { type Consumer, text } from "../../../src/client/index.js";
-import { connected, until } from "../harness.js";
+import { type Consumer, text } from "../../../src/client/index.ts";
+import { connected, until } from "../harness.ts";
 
 /** Creates a topic that has one record before its first consumer joins. */
 async function setUp(context: TestContext) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { hostname } from "node:os";
 import { test } from "node:test";
-import { withRecords } from "../harness.js";
+import { withRecords } from "../harness.ts";
 
 test("a consumer says where it runs, so that operators find its log", async (context) => {
   const { quire, topic } = await withRecords(context, 1, 1);

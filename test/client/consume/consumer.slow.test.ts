@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { HandlerFailure, type ReceivedRecord, text } from "../../../src/client/index.js";
-import { connectTo, gate, until, withRecords } from "../harness.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { HandlerFailure, type ReceivedRecord, text } from "../../../src/client/index.ts";
+import { connectTo, gate, until, withRecords } from "../harness.ts";
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 

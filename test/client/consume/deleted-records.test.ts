@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { text } from "../../../src/client/index.js";
-import { recordingLogger } from "../../support/recording-logger.js";
-import { connected, gate, until } from "../harness.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { text } from "../../../src/client/index.ts";
+import { recordingLogger } from "../../support/recording-logger.ts";
+import { connected, gate, until } from "../harness.ts";
 
 for (const isFollowed of [false, true])
   test(`a partition that is released before deleted records, ${isFollowed ? "with" : "without"} later ones, is committed up to the next record`, async (context) => {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { systemClientPorts } from "../../../src/client/connect.js";
-import { startLocalMemberHost } from "../../../src/client/consume/local-member-host.js";
-import type { MemberHost, StartMemberHost } from "../../../src/client/consume/member-messages.js";
-import { startMemberThread } from "../../../src/client/consume/start-member-thread.js";
-import { text } from "../../../src/client/index.js";
-import type { FakeCluster } from "../../support/fake-cluster.js";
-import { connected, connectTo, until } from "../harness.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { systemClientPorts } from "../../../src/client/connect.ts";
+import { startLocalMemberHost } from "../../../src/client/consume/local-member-host.ts";
+import type { MemberHost, StartMemberHost } from "../../../src/client/consume/member-messages.ts";
+import { startMemberThread } from "../../../src/client/consume/start-member-thread.ts";
+import { text } from "../../../src/client/index.ts";
+import type { FakeCluster } from "../../support/fake-cluster.ts";
+import { connected, connectTo, until } from "../harness.ts";
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 const never = (): Promise<void> => new Promise(() => {});

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import type { ConsumeOptions, HandlerContext, Topic } from "../../../src/client/index.js";
-import { brokerConfigs, hostOf } from "../../../src/testing/broker-configs.js";
-import { MemoryCluster } from "../../../src/testing/memory-cluster.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { clientChannelOptions } from "../../../src/wire/channel-options.js";
-import { produceService, transactionService } from "../../../src/wire/services.js";
-import { growOnce, growWithBacklog, keyIn, type Numbered, overtaken } from "../../support/grown-topic.js";
-import { holdGrowth } from "../../support/growth.js";
+import type { ConsumeOptions, HandlerContext, Topic } from "../../../src/client/index.ts";
+import { brokerConfigs, hostOf } from "../../../src/testing/broker-configs.ts";
+import { MemoryCluster } from "../../../src/testing/memory-cluster.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import { clientChannelOptions } from "../../../src/wire/channel-options.ts";
+import { produceService, transactionService } from "../../../src/wire/services.ts";
+import { growOnce, growWithBacklog, keyIn, type Numbered, overtaken } from "../../support/grown-topic.ts";
+import { holdGrowth } from "../../support/growth.ts";
 
 const cluster = new MemoryCluster({ seed: 1, dateMs: Date.UTC(2030, 0), configs: brokerConfigs(3, {}, []) });
 await cluster.start();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { gate, until, withRecords } from "../harness.js";
+import { gate, until, withRecords } from "../harness.ts";
 
 test("a leader gets one commit request at a time, which covers all records processed until then", async (context) => {
   const { cluster, topic } = await withRecords(context, 1, 500);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { bytes } from "../../../src/client/index.js";
-import { connected, gate, until } from "../harness.js";
+import { bytes } from "../../../src/client/index.ts";
+import { connected, gate, until } from "../harness.ts";
 
 const WINDOW_BYTES = 65_536;
 const RECORD_BYTES = 10_000;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PartitionCommits } from "../../../src/client/consume/partition-commits.js";
+import { PartitionCommits } from "../../../src/client/consume/partition-commits.ts";
 
 test("a gap counts as processed only when the records before it are", () => {
   const commits = new PartitionCommits({ topic: "t", partition: 0, generation: 1 }, 0, {

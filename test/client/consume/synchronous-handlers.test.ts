@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Consumer } from "../../../src/client/index.js";
-import { until, withRecords } from "../harness.js";
+import type { Consumer } from "../../../src/client/index.ts";
+import { until, withRecords } from "../harness.ts";
 
 test("a synchronous handler that pauses or closes its consumer gets no further record of the batch", async (context) => {
   const { cluster, topic } = await withRecords(context, 1, 0);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterWithTopic, Inbox } from "../../testing/support.js";
+import { clusterWithTopic, Inbox } from "../../testing/support.ts";
 
 test("a transactional consumer gives up the commit of a partition that its topic no longer has after being created again", async (context) => {
   const { cluster, quire, topic: output } = await clusterWithTopic(context, { brokers: 1 });

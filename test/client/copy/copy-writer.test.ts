@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { systemClock } from "../../../src/base/system-ports.js";
-import type { Metadata } from "../../../src/client/connection/metadata.js";
-import { CopyWriter } from "../../../src/client/copy/copy-writer.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import type { Metadata } from "../../../src/client/connection/metadata.ts";
+import { CopyWriter } from "../../../src/client/copy/copy-writer.ts";
 
 test("a writer whose partition has lost records goes back to its end, and writes no gap in their place", async () => {
   let end = 10;

@@ -4,8 +4,8 @@ import { after, before, test } from "node:test";
 import Fastify from "fastify";
 import { fastifyQuire } from "quiremq/fastify";
 import { startTestCluster } from "quiremq/testing";
-import { InProcessCluster } from "../../support/in-process-cluster.js";
-import { until } from "../../support/until.js";
+import { InProcessCluster } from "../../support/in-process-cluster.ts";
+import { until } from "../../support/until.ts";
 
 let cluster: InProcessCluster;
 before(async () => {

@@ -9,12 +9,12 @@ import { Logger } from "@nestjs/common";
 import type { MessageHandler } from "@nestjs/microservices";
 import { QuireClientProxy, type QuireClientProxyOptions, QuireRecord, QuireServer } from "quiremq/nestjs";
 import { firstValueFrom, from, lastValueFrom, NEVER, type Observable, range } from "rxjs";
-import type { Quire } from "../../../src/client/index.js";
-import { startTestCluster } from "../../../src/testing/index.js";
-import { InProcessCluster } from "../../support/in-process-cluster.js";
-import { until } from "../../support/until.js";
-import { clusterWithTopic } from "../../testing/support.js";
-import { gate } from "../harness.js";
+import type { Quire } from "../../../src/client/index.ts";
+import { startTestCluster } from "../../../src/testing/index.ts";
+import { InProcessCluster } from "../../support/in-process-cluster.ts";
+import { until } from "../../support/until.ts";
+import { clusterWithTopic } from "../../testing/support.ts";
+import { gate } from "../harness.ts";
 
 interface NestApp {
   readonly probe: EventEmitter;

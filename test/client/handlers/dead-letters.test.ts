@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterWithTopic, Inbox } from "../../testing/support.js";
+import { clusterWithTopic, Inbox } from "../../testing/support.ts";
 
 test("a consumer whose pattern matches its dead-letter topic does not copy a dead letter again", async (context) => {
   const { quire, topic } = await clusterWithTopic(context, { brokers: 1 });

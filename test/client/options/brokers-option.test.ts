@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { resolveOptions } from "../../../src/client/options/connect-options.js";
+import { resolveOptions } from "../../../src/client/options/connect-options.ts";
 
 test("hosts, lists in one string, IPv6 and URLs become host:port", () => {
   for (const [brokers, expected] of [

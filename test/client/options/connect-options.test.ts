@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import type { QuireError } from "../../../src/client/index.js";
-import { type ConnectOptions, resolveOptions } from "../../../src/client/options/connect-options.js";
+import type { QuireError } from "../../../src/client/index.ts";
+import { type ConnectOptions, resolveOptions } from "../../../src/client/options/connect-options.ts";
 
 const brokers = ["localhost:9701"];
 
@@ -32,7 +32,7 @@ test("wrong options are refused with a remedy, and missing ones have their defau
 
 test("the comment of each numeric option states its default and its limits", () => {
   const declarations = readFileSync(
-    new URL("../../../src/client/options/connect-options.d.ts", import.meta.url),
+    new URL("../../../dist/src/client/options/connect-options.d.ts", import.meta.url),
     "utf8",
   );
   const options = [...declarations.matchAll(/\/\*\*([\s\S]*?)\*\/\s*readonly (\w+): \{/g)];

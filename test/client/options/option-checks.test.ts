@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connected } from "../harness.js";
+import { connected } from "../harness.ts";
 
 test("an unknown option gets a suggestion only if a name is similar, and otherwise the list of options", async (context) => {
   const topic = (await connected(context)).quire.topic("t");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MIB } from "../../../src/base/limits.js";
-import { type Candidate, chooseRecords } from "../../../src/client/outbox/choose-records.js";
+import { MIB } from "../../../src/base/limits.ts";
+import { type Candidate, chooseRecords } from "../../../src/client/outbox/choose-records.ts";
 
 const record = (id: string, bytes = 1, wasRefused = false): Candidate => ({ id, bytes, wasRefused });
 

@@ -1,8 +1,8 @@
 import type { TestContext } from "node:test";
 import type pg from "pg";
-import type { Quire, Topic } from "../../../src/client/index.js";
-import { Outbox, type Relay, type RelayOptions, type SqlPool } from "../../../src/client/outbox/index.js";
-import { until } from "../../support/until.js";
+import type { Quire, Topic } from "../../../src/client/index.ts";
+import { Outbox, type Relay, type RelayOptions, type SqlPool } from "../../../src/client/outbox/index.ts";
+import { until } from "../../support/until.ts";
 
 /** An outbox and a topic of one test. */
 export class Scene {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, type TestContext, test } from "node:test";
 import type pg from "pg";
-import { type Quire, QuireError } from "../../../src/client/index.js";
-import { Outbox } from "../../../src/client/outbox/index.js";
-import { startTestCluster, type TestCluster } from "../../../src/testing/index.js";
-import { PostgresServer, withoutPostgres as skip } from "../../support/postgres-server.js";
-import { until } from "../../support/until.js";
-import { CLOSE, LOAD, OPEN, PausingPool, Scene, type Step } from "./harness.js";
+import { type Quire, QuireError } from "../../../src/client/index.ts";
+import { Outbox } from "../../../src/client/outbox/index.ts";
+import { startTestCluster, type TestCluster } from "../../../src/testing/index.ts";
+import { PostgresServer, withoutPostgres as skip } from "../../support/postgres-server.ts";
+import { until } from "../../support/until.ts";
+import { CLOSE, LOAD, OPEN, PausingPool, Scene, type Step } from "./harness.ts";
 
 let cluster: TestCluster;
 let server: PostgresServer;

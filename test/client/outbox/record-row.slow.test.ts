@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { after, before, type TestContext, test } from "node:test";
 import type pg from "pg";
 import { z } from "zod";
-import { type Quire, text } from "../../../src/client/index.js";
-import { startTestCluster, type TestCluster } from "../../../src/testing/index.js";
-import { PostgresServer, withoutPostgres as skip } from "../../support/postgres-server.js";
-import { until } from "../../support/until.js";
-import { recordSpans } from "../tracing/harness.js";
-import { Scene } from "./harness.js";
+import { type Quire, text } from "../../../src/client/index.ts";
+import { startTestCluster, type TestCluster } from "../../../src/testing/index.ts";
+import { PostgresServer, withoutPostgres as skip } from "../../support/postgres-server.ts";
+import { until } from "../../support/until.ts";
+import { recordSpans } from "../tracing/harness.ts";
+import { Scene } from "./harness.ts";
 
 let cluster: TestCluster;
 let server: PostgresServer;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RelayConnection } from "../../../src/client/outbox/relay-connection.js";
-import type { SqlPoolClient } from "../../../src/client/outbox/sql-client.js";
-import { ManualClock } from "../../core/cluster/manual-clock.js";
+import { RelayConnection } from "../../../src/client/outbox/relay-connection.ts";
+import type { SqlPoolClient } from "../../../src/client/outbox/sql-client.ts";
+import { ManualClock } from "../../core/cluster/manual-clock.ts";
 
 test("a statement without an answer fails after 30 s, although the driver has no time limit", async () => {
   const clock = new ManualClock();

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { Outbox } from "../../../src/client/outbox/index.js";
-import { InProcessCluster } from "../../support/in-process-cluster.js";
-import { PostgresServer, withoutPostgres } from "../../support/postgres-server.js";
-import { type ReleasedVersion, releasedVersion } from "../../support/released-version.js";
-import { until } from "../../support/until.js";
+import { Outbox } from "../../../src/client/outbox/index.ts";
+import { InProcessCluster } from "../../support/in-process-cluster.ts";
+import { PostgresServer, withoutPostgres } from "../../support/postgres-server.ts";
+import { type ReleasedVersion, releasedVersion } from "../../support/released-version.ts";
+import { until } from "../../support/until.ts";
 
 const released = releasedVersion("0.2.0");
 const skip = withoutPostgres || (typeof released === "string" && released);
@@ -14,7 +14,7 @@ test("a relay of 0.2.0 holds back records with ids or retries, and today's relay
   skip,
 }, async () => {
   const url = pathToFileURL((released as ReleasedVersion).client);
-  const oldClient = (await import(url.href)) as typeof import("../../../src/client/index.js");
+  const oldClient = (await import(url.href)) as typeof import("../../../src/client/index.ts");
   const oldModule = (await import(new URL("../outbox/index.js", url).href)) as { Outbox: typeof Outbox };
   await using server = await PostgresServer.start();
   await using cluster = await InProcessCluster.start({ brokers: 1 });

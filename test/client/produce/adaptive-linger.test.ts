@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AdaptiveLinger } from "../../../src/client/produce/adaptive-linger.js";
+import { AdaptiveLinger } from "../../../src/client/produce/adaptive-linger.ts";
 
 test("a batch waits twice as long as the last one needed to fill, at most 5 ms, and not at all if that took longer", () => {
   const linger = new AdaptiveLinger(1_000);

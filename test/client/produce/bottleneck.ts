@@ -1,5 +1,5 @@
-import { KIB, MIB } from "../../../src/base/limits.js";
-import { WindowController } from "../../../src/client/produce/window-controller.js";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import { WindowController } from "../../../src/client/produce/window-controller.ts";
 
 export const BATCH_BYTES = 256 * KIB;
 export const BYTES_MAX = 32 * MIB;

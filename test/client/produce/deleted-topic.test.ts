@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connected, gate, until } from "../harness.js";
+import { connected, gate, until } from "../harness.ts";
 
 test("records that wait for a deleted topic are rejected with TOPIC_NOT_FOUND", async (context) => {
   const { cluster, quire, clock } = await connected(

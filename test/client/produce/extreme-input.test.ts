@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspect } from "node:util";
-import { checkCompatibility, QuireError, type SendOptions } from "../../../src/client/index.js";
-import { circular, deepList, HUGE_TEXT } from "../../support/extreme-values.js";
-import { connected } from "../harness.js";
+import { checkCompatibility, QuireError, type SendOptions } from "../../../src/client/index.ts";
+import { circular, deepList, HUGE_TEXT } from "../../support/extreme-values.ts";
+import { connected } from "../harness.ts";
 
 /** Newer releases of Node write plain objects without recursion, but not those with `toJSON`. */
 const endless = (): object => ({ toJSON: () => [endless()] });

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { partitionOfKey } from "../../../src/base/algorithms/murmur2.js";
-import type { Growth } from "../../../src/base/topics/growth.js";
-import { type ConnectOptions, QuireError, text } from "../../../src/client/index.js";
-import { RecordsCursor } from "../../../src/wire/codecs/records-codec.js";
-import { growthMessages } from "../../../src/wire/messages/admin-messages.js";
-import type { ProduceBatch } from "../../../src/wire/messages/messages.js";
-import { startFakeCluster } from "../../support/fake-broker.js";
-import { connectTo, gate, until } from "../harness.js";
+import { partitionOfKey } from "../../../src/base/algorithms/murmur2.ts";
+import type { Growth } from "../../../src/base/topics/growth.ts";
+import { type ConnectOptions, QuireError, text } from "../../../src/client/index.ts";
+import { RecordsCursor } from "../../../src/wire/codecs/records-codec.ts";
+import { growthMessages } from "../../../src/wire/messages/admin-messages.ts";
+import type { ProduceBatch } from "../../../src/wire/messages/messages.ts";
+import { startFakeCluster } from "../../support/fake-broker.ts";
+import { connectTo, gate, until } from "../harness.ts";
 
 const KEYS = Array.from({ length: 24 }, (_, at) => `key-${at}`);
 const partitionOf = (key: string, partitions: number): number => partitionOfKey(Buffer.from(key), partitions);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/client/index.js";
-import type { FakeCluster } from "../../support/fake-cluster.js";
-import { connected, connectTo, gate, until } from "../harness.js";
+import { QuireError } from "../../../src/client/index.ts";
+import type { FakeCluster } from "../../support/fake-cluster.ts";
+import { connected, connectTo, gate, until } from "../harness.ts";
 
 /** Returns producer id, epoch and base sequence of each received batch, including repeated ones. */
 const sequences = (cluster: FakeCluster): (readonly number[])[] =>

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { systemRandom } from "../../../src/base/system-ports.js";
-import { QuireError } from "../../../src/client/index.js";
-import { startFakeCluster } from "../../support/fake-broker.js";
-import { connected, connectTo, gate } from "../harness.js";
+import { systemRandom } from "../../../src/base/system-ports.ts";
+import { QuireError } from "../../../src/client/index.ts";
+import { startFakeCluster } from "../../support/fake-broker.ts";
+import { connected, connectTo, gate } from "../harness.ts";
 
 /**
  * Connects a client to a topic that broker 1 leads. `pausesMs` has the upper limit of each pause after a failure, as

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB } from "../../../src/base/limits.js";
-import { EncoderPool } from "../../../src/client/produce/encoder-pool.js";
-import { type Completion, OutgoingBatch } from "../../../src/client/produce/outgoing-batch.js";
-import { outcomeUnknownError } from "../../../src/client/produce/write-errors.js";
+import { KIB } from "../../../src/base/limits.ts";
+import { EncoderPool } from "../../../src/client/produce/encoder-pool.ts";
+import { type Completion, OutgoingBatch } from "../../../src/client/produce/outgoing-batch.ts";
+import { outcomeUnknownError } from "../../../src/client/produce/write-errors.ts";
 
 const ignored: Completion = { acknowledged: () => {}, rejected: () => {} };
 const BATCH_BYTES = 16 * KIB;

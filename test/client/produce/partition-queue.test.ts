@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PartitionQueue, type QueuedBatch } from "../../../src/client/produce/partition-queue.js";
-import * as fc from "../../support/fast-check.js";
+import { PartitionQueue, type QueuedBatch } from "../../../src/client/produce/partition-queue.ts";
+import * as fc from "../../support/fast-check.ts";
 
 interface Batch extends QueuedBatch {
   readonly name: string;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { systemRandom } from "../../../src/base/system-ports.js";
-import { Partitioner } from "../../../src/client/produce/partitioner.js";
-import * as fc from "../../support/fast-check.js";
+import { systemRandom } from "../../../src/base/system-ports.ts";
+import { Partitioner } from "../../../src/client/produce/partitioner.ts";
+import * as fc from "../../support/fast-check.ts";
 
 test("property: a key always has the same partition, and records without a key change theirs only after a full batch", async () => {
   await fc.assert(

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/client/index.js";
-import { startFakeCluster } from "../../support/fake-broker.js";
-import { connected, connectTo, gate, impatient, until } from "../harness.js";
+import { QuireError } from "../../../src/client/index.ts";
+import { startFakeCluster } from "../../support/fake-broker.ts";
+import { connected, connectTo, gate, impatient, until } from "../harness.ts";
 
 /** Removes repeated values. */
 const withoutRepeats = (values: readonly (string | undefined)[]): (string | undefined)[] => [...new Set(values)];

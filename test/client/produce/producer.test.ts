@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/client/index.js";
-import { connected, gate, until } from "../harness.js";
+import { QuireError } from "../../../src/client/index.ts";
+import { connected, gate, until } from "../harness.ts";
 
 test("a reader gets the record as it was sent", async (context) => {
   const { quire } = await connected(context);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { type ConnectOptions, text } from "../../../src/client/index.js";
-import { connected } from "../harness.js";
+import { type ConnectOptions, text } from "../../../src/client/index.ts";
+import { connected } from "../harness.ts";
 
 /** Returns a topic with two partitions. The client knows only the first one. */
 async function withUnknownPartition(context: TestContext, options: Partial<ConnectOptions> = {}) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/client/index.js";
-import { connected } from "../harness.js";
+import { QuireError } from "../../../src/client/index.ts";
+import { connected } from "../harness.ts";
 
 test("sendAll spreads records without keys over partitions that have become idle", async (context) => {
   const { cluster, quire } = await connected(context, { batchBytes: 1024 });

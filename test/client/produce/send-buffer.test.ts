@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { SendBuffer } from "../../../src/client/produce/send-buffer.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { SendBuffer } from "../../../src/client/produce/send-buffer.ts";
 
 test("waiting sends are admitted in order, as soon as there is room", () => {
   const buffer = new SendBuffer(100, 3);

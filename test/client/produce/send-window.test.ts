@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SendWindow } from "../../../src/client/produce/send-window.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import { SendWindow } from "../../../src/client/produce/send-window.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 function fullWindow() {
   const clock = new FakeClock();

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { murmur2 } from "../../../src/base/algorithms/murmur2.js";
-import { type QuireError, text } from "../../../src/client/index.js";
-import { connected, gate, until } from "../harness.js";
+import { murmur2 } from "../../../src/base/algorithms/murmur2.ts";
+import { type QuireError, text } from "../../../src/client/index.ts";
+import { connected, gate, until } from "../harness.ts";
 
 test("sends wait in order while the buffer is full, and its memory is bounded", async (context) => {
   const { cluster, quire } = await connected(context, { bufferBytesMax: 1024 * 1024 });

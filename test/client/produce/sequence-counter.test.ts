@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ReleasedNumbers } from "../../../src/client/produce/released-numbers.js";
-import { SequenceCounter } from "../../../src/client/produce/sequence-counter.js";
+import { ReleasedNumbers } from "../../../src/client/produce/released-numbers.ts";
+import { SequenceCounter } from "../../../src/client/produce/sequence-counter.ts";
 
 test("a counter begins above the epochs of all released ones, and needs new epochs if none is left", () => {
   const released = new ReleasedNumbers();

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { systemClientPorts } from "../../../src/client/connect.js";
-import type { Metadata } from "../../../src/client/connection/metadata.js";
-import { resolveOptions } from "../../../src/client/options/connect-options.js";
-import type { AppendOptions } from "../../../src/client/produce/append-options.js";
-import type { Producer } from "../../../src/client/produce/producer.js";
-import { TopicWriter, type WriteRequest } from "../../../src/client/produce/topic-writer.js";
+import { systemClientPorts } from "../../../src/client/connect.ts";
+import type { Metadata } from "../../../src/client/connection/metadata.ts";
+import { resolveOptions } from "../../../src/client/options/connect-options.ts";
+import type { AppendOptions } from "../../../src/client/produce/append-options.ts";
+import type { Producer } from "../../../src/client/produce/producer.ts";
+import { TopicWriter, type WriteRequest } from "../../../src/client/produce/topic-writer.ts";
 
 const PARTITIONS = 4;
 const RECORD_BYTES = 500;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BATCH_BYTES, Bottleneck, BYTES_MAX, type Path, TARGET_MS } from "./bottleneck.js";
+import { BATCH_BYTES, Bottleneck, BYTES_MAX, type Path, TARGET_MS } from "./bottleneck.ts";
 
 const NEAR: Path = { bytesPerMs: 55_000, roundTripMs: () => 2 };
 const FAR: Path = { bytesPerMs: 55_000, roundTripMs: () => 150 };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError, REASONS, type Reason } from "../../../src/base/errors.js";
-import { verdictOnWrite, type WriteFacts } from "../../../src/client/produce/write-verdict.js";
+import { QuireError, REASONS, type Reason } from "../../../src/base/errors.ts";
+import { verdictOnWrite, type WriteFacts } from "../../../src/client/produce/write-verdict.ts";
 
 test("without a sequence, a batch that may have been written is sent again only if the user accepts duplicates", () => {
   for (const reason of Object.keys(REASONS) as Reason[]) {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { trace } from "@opentelemetry/api";
-import type { Job, StandardSchema } from "../../../src/client/index.js";
-import { clusterWithTopic, Inbox } from "../../testing/support.js";
-import { recordSpans } from "../tracing/harness.js";
+import type { Job, StandardSchema } from "../../../src/client/index.ts";
+import { clusterWithTopic, Inbox } from "../../testing/support.ts";
+import { recordSpans } from "../tracing/harness.ts";
 
 const ONCE = { retries: { attempts: 1 }, batchWaitMs: 60_000 };
 

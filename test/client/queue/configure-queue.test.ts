@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Metadata } from "../../../src/client/connection/metadata.js";
-import { configureQueue } from "../../../src/client/queue/configure-queue.js";
-import { clusterService, queueService } from "../../../src/wire/services.js";
+import type { Metadata } from "../../../src/client/connection/metadata.ts";
+import { configureQueue } from "../../../src/client/queue/configure-queue.ts";
+import { clusterService, queueService } from "../../../src/wire/services.ts";
 
 test("a filter is sent only to a cluster whose brokers all know it, even if the client has not heard of the upgrade yet", async () => {
   const paths: string[] = [];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Congestion } from "../../../src/client/queue/congestion.js";
+import { Congestion } from "../../../src/client/queue/congestion.ts";
 
 test("on a fast link, a failure limits a worker only for a few round trips", () => {
   const congestion = new Congestion({ leaseMs: 10_000, silenceMs: 12_500 }, assert.fail);

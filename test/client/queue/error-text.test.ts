@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { errorText } from "../../../src/client/queue/error-text.js";
+import { errorText } from "../../../src/client/queue/error-text.ts";
 
 test("the text of an error includes the causes that its message does not repeat", () => {
   const refused = new Error("connect ECONNREFUSED");

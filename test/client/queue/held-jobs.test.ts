@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { HeldJobs, type HeldJobsParts } from "../../../src/client/queue/held-jobs.js";
-import type { HeldLease, LeaseSource } from "../../../src/client/queue/held-lease.js";
-import { Verdicts } from "../../../src/client/queue/verdicts.js";
-import { bytes } from "../../../src/client/shared/serializers.js";
-import { RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
+import { HeldJobs, type HeldJobsParts } from "../../../src/client/queue/held-jobs.ts";
+import type { HeldLease, LeaseSource } from "../../../src/client/queue/held-lease.ts";
+import { Verdicts } from "../../../src/client/queue/verdicts.ts";
+import { bytes } from "../../../src/client/shared/serializers.ts";
+import { RecordsEncoder } from "../../../src/wire/codecs/records-codec.ts";
 
 const JOBS = { partition: 0, leaseId: 7, offsets: [3] };
 const PLAIN = { alone: false, expiresMs: [], sentMs: 0, wantsResults: false, tenants: [] };

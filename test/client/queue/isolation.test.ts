@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Clock } from "../../../src/base/ports.js";
-import { Isolation } from "../../../src/client/queue/isolation.js";
+import type { Clock } from "../../../src/base/ports.ts";
+import { Isolation } from "../../../src/client/queue/isolation.ts";
 
 const STEP_MS = 50;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { decodeResult, encodeResult } from "../../../src/client/queue/job-result.js";
-import { clusterWithTopic } from "../../testing/support.js";
+import { decodeResult, encodeResult } from "../../../src/client/queue/job-result.ts";
+import { clusterWithTopic } from "../../testing/support.ts";
 
 const HOUR_MS = 3_600_000;
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { JobWindow, TICK_MS, type WorkerTick } from "../../../src/client/queue/job-window.js";
+import { JobWindow, TICK_MS, type WorkerTick } from "../../../src/client/queue/job-window.ts";
 
 const IDLE: WorkerTick = { elapsedMs: TICK_MS, started: 0, ended: 0, buffered: 0, running: 0, isAwaited: false };
 

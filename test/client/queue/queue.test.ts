@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterWithTopic } from "../../testing/support.js";
+import { clusterWithTopic } from "../../testing/support.ts";
 
 test("a partition number beyond 32 bits cancels no job of another partition", async (t) => {
   const { topic } = await clusterWithTopic(t, { brokers: 1 });

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { PackedResults } from "../../../src/base/queues/packed-results.js";
-import type { HeldLease } from "../../../src/client/queue/held-lease.js";
-import { encodeResult } from "../../../src/client/queue/job-result.js";
-import { RELEASE, ResultSender, type ResultSenderParts } from "../../../src/client/queue/result-sender.js";
-import { OUTCOMES } from "../../../src/wire/messages/queue-messages.js";
+import type { PackedResults } from "../../../src/base/queues/packed-results.ts";
+import type { HeldLease } from "../../../src/client/queue/held-lease.ts";
+import { encodeResult } from "../../../src/client/queue/job-result.ts";
+import { RELEASE, ResultSender, type ResultSenderParts } from "../../../src/client/queue/result-sender.ts";
+import { OUTCOMES } from "../../../src/wire/messages/queue-messages.ts";
 
 test("a cluster that would ignore the delay of a returned job gets a retry instead", () => {
   const sentAt = (level: number): unknown[] => {

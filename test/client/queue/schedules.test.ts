@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Metadata } from "../../../src/client/connection/metadata.js";
-import { Schedules } from "../../../src/client/queue/schedules.js";
-import { bytes } from "../../../src/client/shared/serializers.js";
+import type { Metadata } from "../../../src/client/connection/metadata.ts";
+import { Schedules } from "../../../src/client/queue/schedules.ts";
+import { bytes } from "../../../src/client/shared/serializers.ts";
 
 test("overlap and missed are sent only to a cluster whose brokers all know them", async () => {
   const call = async () => ({ metadata: { featureLevel: 8 }, schedule: { headers: [] } });

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { test } from "node:test";
-import { WorkLinks } from "../../../src/client/queue/work-links.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
+import { WorkLinks } from "../../../src/client/queue/work-links.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
 
 /** Returns the credit of a broker after the worker has had each of these rooms, while no job has arrived. */
 async function creditsAfter(rooms: number[], { hasJobs = true, isRunning = false } = {}): Promise<number[]> {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { QuireError } from "../../../src/client/index.js";
-import { clusterWithTopic, Inbox, leaderOf } from "../../testing/support.js";
+import type { QuireError } from "../../../src/client/index.ts";
+import { clusterWithTopic, Inbox, leaderOf } from "../../testing/support.ts";
 
 test("a worker ends if its topic is deleted while it has no stream to a leader", async (t) => {
   const { cluster, quire } = await clusterWithTopic(t);

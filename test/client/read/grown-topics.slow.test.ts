@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { KIB } from "../../../src/base/limits.js";
-import type { ReadOptions } from "../../../src/client/index.js";
-import { serveApi } from "../../console/api/harness.js";
-import { growOnce, growWithBacklog, KEYS, keyIn, type Numbered, overtaken } from "../../support/grown-topic.js";
-import { startMemoryCluster } from "../../support/memory-cluster.js";
+import { KIB } from "../../../src/base/limits.ts";
+import type { ReadOptions } from "../../../src/client/index.ts";
+import { serveApi } from "../../console/api/harness.ts";
+import { growOnce, growWithBacklog, KEYS, keyIn, type Numbered, overtaken } from "../../support/grown-topic.ts";
+import { startMemoryCluster } from "../../support/memory-cluster.ts";
 
 const { cluster, quire } = await startMemoryCluster();
 after(() => cluster.stop());

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError, type Transaction } from "../../../src/client/index.js";
-import { clusterWithTopic } from "../../testing/support.js";
-import { connected } from "../harness.js";
+import { QuireError, type Transaction } from "../../../src/client/index.ts";
+import { clusterWithTopic } from "../../testing/support.ts";
+import { connected } from "../harness.ts";
 
 test("if the time ends during a retry, the error names the cause of the retry", async (context) => {
   const { cluster, quire, clock } = await connected(context, {}, 1);

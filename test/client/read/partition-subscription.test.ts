@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { BodyDecompressor } from "../../../src/client/compression/body-decompressor.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { BodyDecompressor } from "../../../src/client/compression/body-decompressor.ts";
 import {
   type FetchedBatch,
   PartitionSubscription,
   type PartitionSubscriptionParts,
-} from "../../../src/client/read/partition-subscription.js";
-import { atOffset, earliest } from "../../../src/client/read/topic-position.js";
-import { toStatus } from "../../../src/wire/status.js";
+} from "../../../src/client/read/partition-subscription.ts";
+import { atOffset, earliest } from "../../../src/client/read/topic-position.ts";
+import { toStatus } from "../../../src/wire/status.ts";
 
 test("a new leader ends the pause after refusals, and its own refusal causes the shortest pause", () => {
   let leader = { nodeId: 1, term: 1, address: "one" };

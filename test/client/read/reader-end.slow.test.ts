@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { QuireError, ReceivedRecord } from "../../../src/client/index.js";
-import { clusterWithTopic } from "../../testing/support.js";
-import { withRecords } from "../harness.js";
+import type { QuireError, ReceivedRecord } from "../../../src/client/index.ts";
+import { clusterWithTopic } from "../../testing/support.ts";
+import { withRecords } from "../harness.ts";
 
 for (const isReplaced of [false, true]) {
   test(`a reader whose leader is down throws when the topic is ${isReplaced ? "replaced by one without its partition" : "deleted"}`, async (context) => {

@@ -7,8 +7,8 @@ import {
   type ReceivedRecord,
   type Topic,
   text,
-} from "../../../src/client/index.js";
-import { connected, connectTo, impatient, until, withRecords } from "../harness.js";
+} from "../../../src/client/index.ts";
+import { connected, connectTo, impatient, until, withRecords } from "../harness.ts";
 
 /** Reads `count` values, and calls `each` after each one. */
 async function take(

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB } from "../../../src/base/limits.js";
-import { plainHeader } from "../../../src/base/records/record-batch.js";
-import { ReceivedBatch, type ReceivedRecord } from "../../../src/client/read/received-record.js";
-import { bytes } from "../../../src/client/shared/serializers.js";
-import { RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
+import { KIB } from "../../../src/base/limits.ts";
+import { plainHeader } from "../../../src/base/records/record-batch.ts";
+import { ReceivedBatch, type ReceivedRecord } from "../../../src/client/read/received-record.ts";
+import { bytes } from "../../../src/client/shared/serializers.ts";
+import { RecordsEncoder } from "../../../src/wire/codecs/records-codec.ts";
 
 /**
  * Returns a batch with a record for each length. The key is the number of the record, and every byte of the value, too.

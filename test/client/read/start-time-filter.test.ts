@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { text } from "../../../src/client/index.js";
-import type { FetchedBatch } from "../../../src/client/read/partition-subscription.js";
-import { StartTimeFilter } from "../../../src/client/read/start-time-filter.js";
-import { keyedBatch } from "../../core/broker/compaction/compacted-cluster.js";
-import { connected } from "../harness.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { text } from "../../../src/client/index.ts";
+import type { FetchedBatch } from "../../../src/client/read/partition-subscription.ts";
+import { StartTimeFilter } from "../../../src/client/read/start-time-filter.ts";
+import { keyedBatch } from "../../core/broker/compaction/compacted-cluster.ts";
+import { connected } from "../harness.ts";
 
 for (const compression of ["none", "gzip"] as const)
   test(`a reading from a time begins at the first record of that time or later, also within a batch (${compression})`, async (context) => {

@@ -3,9 +3,9 @@ import { test } from "node:test";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import * as v from "valibot";
 import { z } from "zod";
-import { type Compatibility, checkCompatibility } from "../../../src/client/index.js";
-import { jsonSchemaFindings } from "../../../src/client/registry/json-schema-check.js";
-import * as fc from "../../support/fast-check.js";
+import { type Compatibility, checkCompatibility } from "../../../src/client/index.ts";
+import { jsonSchemaFindings } from "../../../src/client/registry/json-schema-check.ts";
+import * as fc from "../../support/fast-check.ts";
 
 const DRAFT_7 = "http://json-schema.org/draft-07/schema#";
 const source = (schema: unknown) => ({ format: "json-schema", definition: JSON.stringify(schema) }) as const;

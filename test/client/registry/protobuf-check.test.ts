@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import protobuf from "protobufjs";
-import { type Compatibility, checkCompatibility } from "../../../src/client/index.js";
+import { type Compatibility, checkCompatibility } from "../../../src/client/index.ts";
 
 const file = (fields: string, syntax = "proto3") =>
   ({

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { checkCompatibility, type QuireError } from "../../../src/client/index.js";
-import { startTestCluster } from "../../../src/testing/index.js";
+import { checkCompatibility, type QuireError } from "../../../src/client/index.ts";
+import { startTestCluster } from "../../../src/testing/index.ts";
 
 const allowing = (...values: string[]) => ({ format: "json-schema", definition: { enum: values } }) as const;
 

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
 import { z } from "zod";
-import { type Quire, type QuireError, type Topic, text } from "../../../src/client/index.js";
-import { PENDING_MAX } from "../../../src/client/request/requester.js";
-import { startTestCluster, type TestCluster } from "../../../src/testing/index.js";
-import { until } from "../../support/until.js";
+import { type Quire, type QuireError, type Topic, text } from "../../../src/client/index.ts";
+import { PENDING_MAX } from "../../../src/client/request/requester.ts";
+import { startTestCluster, type TestCluster } from "../../../src/testing/index.ts";
+import { until } from "../../support/until.ts";
 
 let cluster: TestCluster;
 let caller: Quire;

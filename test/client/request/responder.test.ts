@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import type { Job } from "../../../src/client/queue/job.js";
-import { type ResponderParts, respond } from "../../../src/client/request/responder.js";
-import { ManualClock } from "../../core/cluster/manual-clock.js";
-import { until } from "../../support/until.js";
-import { clusterWithTopic } from "../../testing/support.js";
-import { gate } from "../harness.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import type { Job } from "../../../src/client/queue/job.ts";
+import { type ResponderParts, respond } from "../../../src/client/request/responder.ts";
+import { ManualClock } from "../../core/cluster/manual-clock.ts";
+import { until } from "../../support/until.ts";
+import { clusterWithTopic } from "../../testing/support.ts";
+import { gate } from "../harness.ts";
 
 test("a reply that the cluster refuses is logged, and fails its job", async () => {
   const refusal = new QuireError("PERMISSION_DENIED", "user pricing may not write");

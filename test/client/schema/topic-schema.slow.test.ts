@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import { type } from "arktype";
 import * as v from "valibot";
 import { z } from "zod";
-import { silentLogger } from "../../../src/base/ports.js";
+import { silentLogger } from "../../../src/base/ports.ts";
 import {
   json,
   type Quire,
@@ -12,10 +12,10 @@ import {
   type ReceivedRecord,
   type StandardSchema,
   type Topic,
-} from "../../../src/client/index.js";
-import { Outbox } from "../../../src/client/outbox/index.js";
-import { startTestCluster, type TestCluster } from "../../../src/testing/index.js";
-import { until as waitUntil } from "../../support/until.js";
+} from "../../../src/client/index.ts";
+import { Outbox } from "../../../src/client/outbox/index.ts";
+import { startTestCluster, type TestCluster } from "../../../src/testing/index.ts";
+import { until as waitUntil } from "../../support/until.ts";
 
 const until = (what: string, condition: () => boolean | Promise<boolean>): Promise<void> => waitUntil(condition, what);
 

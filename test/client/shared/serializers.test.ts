@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { z } from "zod";
-import { bytes, json, text } from "../../../src/client/index.js";
-import * as fc from "../../support/fast-check.js";
-import { clusterWithTopic } from "../../testing/support.js";
+import { bytes, json, text } from "../../../src/client/index.ts";
+import * as fc from "../../support/fast-check.ts";
+import { clusterWithTopic } from "../../testing/support.ts";
 
 function through(value: unknown): unknown {
   const written = json().serialize(value);

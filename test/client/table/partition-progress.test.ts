@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PartitionProgress } from "../../../src/client/table/partition-progress.js";
+import { PartitionProgress } from "../../../src/client/table/partition-progress.ts";
 
 const at = (ms: number) => ({ monotonicMs: ms, wallMs: ms });
 const RETENTION_MS = 1_000;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { TableFeed } from "../../../src/client/table/table-feed.js";
-import { connected } from "../harness.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { TableFeed } from "../../../src/client/table/table-feed.ts";
+import { connected } from "../harness.ts";
 
 test("a batch does not test the writes that wait for other partitions", async (context) => {
   const { cluster, quire } = await connected(context);

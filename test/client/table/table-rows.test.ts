@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TableRows } from "../../../src/client/table/table-rows.js";
+import { TableRows } from "../../../src/client/table/table-rows.ts";
 
 test("a key that is set and deleted repeatedly reuses its entry, and the entries of deleted keys do not accumulate", (context) => {
   const rows = new TableRows<number>("t", Number.POSITIVE_INFINITY, { onChange() {} });

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { Admin } from "../../../src/client/admin/admin.js";
-import { bytes, type QuireError, type Table, type TableChange, text } from "../../../src/client/index.js";
-import { OffsetLookup } from "../../../src/client/read/offset-lookup.js";
-import { PartitionProgress } from "../../../src/client/table/partition-progress.js";
-import { connected, connectTo, until } from "../harness.js";
+import { Admin } from "../../../src/client/admin/admin.ts";
+import { bytes, type QuireError, type Table, type TableChange, text } from "../../../src/client/index.ts";
+import { OffsetLookup } from "../../../src/client/read/offset-lookup.ts";
+import { PartitionProgress } from "../../../src/client/table/partition-progress.ts";
+import { connected, connectTo, until } from "../harness.ts";
 
 const DAY_MS = 86_400_000;
 

@@ -14,11 +14,11 @@ import {
   trace,
 } from "@opentelemetry/api";
 import { NodeTracerProvider, type ReadableSpan, SamplingDecision } from "@opentelemetry/sdk-trace-node";
-import { limits } from "../../../src/base/limits.js";
-import { type Quire, type Topic, text } from "../../../src/client/index.js";
-import { clusterWithTopic } from "../../testing/support.js";
-import { connected, gate, until } from "../harness.js";
-import { recordSpans, removeOpenTelemetry } from "./harness.js";
+import { limits } from "../../../src/base/limits.ts";
+import { type Quire, type Topic, text } from "../../../src/client/index.ts";
+import { clusterWithTopic } from "../../testing/support.ts";
+import { connected, gate, until } from "../harness.ts";
+import { recordSpans, removeOpenTelemetry } from "./harness.ts";
 
 /**
  * Creates a span as an application does. Looks up the tracer each time, because each test has a provider of its own.

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterWithTopic, leaderOf } from "../../testing/support.js";
+import { clusterWithTopic, leaderOf } from "../../testing/support.ts";
 
 test("a record without a key for a compacted topic fails only its own transaction", async (context) => {
   const { quire } = await clusterWithTopic(context, { brokers: 1 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MIB } from "../../../src/base/limits.js";
-import { AttemptTimeout } from "../../../src/client/transaction/attempt-timeout.js";
+import { MIB } from "../../../src/base/limits.ts";
+import { AttemptTimeout } from "../../../src/client/transaction/attempt-timeout.ts";
 
 test("the timeout grows with slow and large attempts, and returns to one second", () => {
   const timeout = new AttemptTimeout();

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MIB } from "../../../src/base/limits.js";
-import { Committer, type CommitterParts } from "../../../src/client/transaction/committer.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
+import { MIB } from "../../../src/base/limits.ts";
+import { Committer, type CommitterParts } from "../../../src/client/transaction/committer.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
 
 /** Returns the number of attempts that begin for requests of these sizes while no time passes. No attempt ends. */
 async function attemptsFor(sizes: readonly number[]): Promise<number> {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterWithTopic, Inbox } from "../../testing/support.js";
+import { clusterWithTopic, Inbox } from "../../testing/support.ts";
 
 test("a worker that loses its permission does not end another worker whose job shares its transaction", async (context) => {
   const {

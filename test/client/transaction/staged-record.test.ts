@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StagedRecord } from "../../../src/client/transaction/staged-record.js";
+import { StagedRecord } from "../../../src/client/transaction/staged-record.ts";
 
 const PLAIN = { key: undefined, headers: [], timestampMs: 1, partition: undefined, job: undefined };
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { text } from "../../../src/client/index.js";
-import type { ResetAnswer } from "../../../src/console/api/messages.js";
-import { connected } from "../../client/harness.js";
-import { DEEP_JSON, HUGE_TEXT } from "../../support/extreme-values.js";
-import { serveApi } from "./harness.js";
+import { text } from "../../../src/client/index.ts";
+import type { ResetAnswer } from "../../../src/console/api/messages.ts";
+import { connected } from "../../client/harness.ts";
+import { DEEP_JSON, HUGE_TEXT } from "../../support/extreme-values.ts";
+import { serveApi } from "./harness.ts";
 
 test("topics are created, changed, trimmed and deleted", async (context) => {
   const { cluster, quire } = await connected(context);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clientOptions } from "../../../src/console/api/client-options.js";
-import { NO_SECURITY } from "../../../src/console/console-security.js";
+import { clientOptions } from "../../../src/console/api/client-options.ts";
+import { NO_SECURITY } from "../../../src/console/console-security.ts";
 
 const login = { credentials: { token: "quire_a" }, address: "192.0.2.7" };
 

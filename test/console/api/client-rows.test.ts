@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ConnectionDescription, ListConnectionsOptions, Quire } from "../../../src/client/index.js";
-import { clientRows } from "../../../src/console/api/client-rows.js";
-import type { ClientsAnswer } from "../../../src/console/api/messages.js";
-import { serveApi } from "./harness.js";
+import type { ConnectionDescription, ListConnectionsOptions, Quire } from "../../../src/client/index.ts";
+import { clientRows } from "../../../src/console/api/client-rows.ts";
+import type { ClientsAnswer } from "../../../src/console/api/messages.ts";
+import { serveApi } from "./harness.ts";
 
 const connection = (serial: number, given: Partial<ConnectionDescription> = {}): ConnectionDescription => ({
   ...{ id: `1-k3f9xa-${serial}`, nodeId: 1, protocol: "grpc", address: `10.0.0.7:${serial}`, tls: false },

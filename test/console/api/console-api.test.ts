@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type ClusterStatistics, QuireError, type Statistics } from "../../../src/client/index.js";
-import { connected, gate, until } from "../../client/harness.js";
-import { serveApi } from "./harness.js";
+import { type ClusterStatistics, QuireError, type Statistics } from "../../../src/client/index.ts";
+import { connected, gate, until } from "../../client/harness.ts";
+import { serveApi } from "./harness.ts";
 
 const cluster: ClusterStatistics = {
   measuredMs: 1,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { dataOf } from "../../../src/console/api/data.js";
+import { dataOf } from "../../../src/console/api/data.ts";
 
 const kindOf = (content: string | Uint8Array): string => dataOf(Buffer.from(content), 1_024).kind;
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { orderLines, waitingLines } from "../../../src/cli/status/growth.js";
-import { growthOutlook } from "../../../src/console/api/growth-outlook.js";
-import { startMemoryCluster } from "../../support/memory-cluster.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { orderLines, waitingLines } from "../../../src/cli/status/growth.ts";
+import { growthOutlook } from "../../../src/console/api/growth-outlook.ts";
+import { startMemoryCluster } from "../../support/memory-cluster.ts";
 
 async function start(t: TestContext) {
   const started = await startMemoryCluster({ brokers: 1 });

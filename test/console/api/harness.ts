@@ -1,14 +1,14 @@
 import http from "node:http";
 import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
-import { systemClock } from "../../../src/base/system-ports.js";
-import type { Quire } from "../../../src/client/index.js";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import type { Quire } from "../../../src/client/index.ts";
 import {
   type ConsoleApiOptions,
   type ConsoleApiParts,
   createConsoleApi,
-} from "../../../src/console/api/console-api.js";
-import type { FoundRecord, SearchLine } from "../../../src/console/api/messages.js";
+} from "../../../src/console/api/console-api.ts";
+import type { FoundRecord, SearchLine } from "../../../src/console/api/messages.ts";
 
 export interface Answer {
   readonly status: number;

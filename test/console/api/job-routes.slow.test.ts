@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { features } from "../../../src/base/feature-level.js";
-import { featureRefusal } from "../../../src/base/refusals.js";
-import { bytes, type ListJobsOptions, type Queue } from "../../../src/client/index.js";
-import type { FlowAnswer, JobAnswer, JobsAnswer, WholeSchedule } from "../../../src/console/api/messages.js";
-import { editable, newDataOf } from "../../../src/console/web/model/content.js";
-import { queueChangeOf, queueFormOf } from "../../../src/console/web/model/queue-form.js";
-import { startTestCluster } from "../../../src/testing/start-test-cluster.js";
-import { serveApi } from "./harness.js";
+import { features } from "../../../src/base/feature-level.ts";
+import { featureRefusal } from "../../../src/base/refusals.ts";
+import { bytes, type ListJobsOptions, type Queue } from "../../../src/client/index.ts";
+import type { FlowAnswer, JobAnswer, JobsAnswer, WholeSchedule } from "../../../src/console/api/messages.ts";
+import { editable, newDataOf } from "../../../src/console/web/model/content.ts";
+import { queueChangeOf, queueFormOf } from "../../../src/console/web/model/queue-form.ts";
+import { startTestCluster } from "../../../src/testing/start-test-cluster.ts";
+import { serveApi } from "./harness.ts";
 
 async function start(t: TestContext) {
   const cluster = await startTestCluster({ brokers: 1, seed: 1 });

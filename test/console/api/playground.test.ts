@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/client/index.js";
-import type { Acknowledgement } from "../../../src/console/api/messages.js";
-import type { Playground, PlaygroundBroker } from "../../../src/console/playground.js";
-import { connected, until } from "../../client/harness.js";
-import { serveApi } from "./harness.js";
+import { QuireError } from "../../../src/client/index.ts";
+import type { Acknowledgement } from "../../../src/console/api/messages.ts";
+import type { Playground, PlaygroundBroker } from "../../../src/console/playground.ts";
+import { connected, until } from "../../client/harness.ts";
+import { serveApi } from "./harness.ts";
 
 const stopped = async (): Promise<never> => {
   throw new QuireError("BROKER_UNREACHABLE", "all brokers are down");

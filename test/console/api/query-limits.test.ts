@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseSearch } from "../../../src/console/api/search/search-request.js";
+import { parseSearch } from "../../../src/console/api/search/search-request.ts";
 
 test("a query with thousands of fields is refused without comparing each field with all others", (context) => {
   const query = new URLSearchParams(Array.from({ length: 2_000 }, (_, at) => `x${at}`).join("&"));

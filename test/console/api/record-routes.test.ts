@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bytes } from "../../../src/client/index.js";
-import type { WholeRecord } from "../../../src/console/api/messages.js";
-import { connected } from "../../client/harness.js";
-import { serveApi } from "./harness.js";
+import { bytes } from "../../../src/client/index.ts";
+import type { WholeRecord } from "../../../src/console/api/messages.ts";
+import { connected } from "../../client/harness.ts";
+import { serveApi } from "./harness.ts";
 
 const base64 = (data: Uint8Array | ArrayBuffer): object => ({
   encoding: "base64",

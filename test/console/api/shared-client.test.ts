@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Quire } from "../../../src/client/index.js";
-import { SharedClient } from "../../../src/console/api/shared-client.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import type { Quire } from "../../../src/client/index.ts";
+import { SharedClient } from "../../../src/console/api/shared-client.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 test("all requests share a client, which is closed after ten idle minutes and replaced by the next request", async () => {
   const clock = new FakeClock();

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { TransactionList } from "../../../src/client/index.js";
-import { startTransactionBroker } from "../../support/transaction-broker.js";
-import { TurnClock } from "../../support/turn-clock.js";
-import { until } from "../../support/until.js";
-import { serveApi } from "./harness.js";
+import type { TransactionList } from "../../../src/client/index.ts";
+import { startTransactionBroker } from "../../support/transaction-broker.ts";
+import { TurnClock } from "../../support/turn-clock.ts";
+import { until } from "../../support/until.ts";
+import { serveApi } from "./harness.ts";
 
 test("reads name the open transaction that holds them up, and pass over its records after the abort", async (t) => {
   const { quire, orders, open } = await startTransactionBroker(t);

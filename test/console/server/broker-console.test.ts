@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { BrokerConsole, CannotListenError } from "../../../src/console/server/broker-console.js";
-import type { MetricFamily } from "../../../src/server/observe/metric-family.js";
-import { gate } from "../../client/harness.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { recordingLogger } from "../../support/recording-logger.js";
-import { until } from "../../support/until.js";
-import { ask, serveConsole } from "./harness.js";
+import { BrokerConsole, CannotListenError } from "../../../src/console/server/broker-console.ts";
+import type { MetricFamily } from "../../../src/server/observe/metric-family.ts";
+import { gate } from "../../client/harness.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { recordingLogger } from "../../support/recording-logger.ts";
+import { until } from "../../support/until.ts";
+import { ask, serveConsole } from "./harness.ts";
 
 const broker = {
   state: async () => ({ notReady: "the broker starts", address: "" }),

@@ -1,11 +1,11 @@
 import { type IncomingHttpHeaders, request } from "node:http";
 import type { TestContext } from "node:test";
-import { silentLogger } from "../../../src/base/ports.js";
+import { silentLogger } from "../../../src/base/ports.ts";
 import {
   type ConsoleServer,
   type ConsoleServerOptions,
   startConsoleServer,
-} from "../../../src/console/server/console-server.js";
+} from "../../../src/console/server/console-server.ts";
 
 export interface Answer {
   readonly status: number;

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
-import { MIB } from "../../../src/base/limits.js";
-import { gate } from "../../client/harness.js";
-import { until } from "../../support/until.js";
-import { ask, serveConsole } from "./harness.js";
+import { MIB } from "../../../src/base/limits.ts";
+import { gate } from "../../client/harness.ts";
+import { until } from "../../support/until.ts";
+import { ask, serveConsole } from "./harness.ts";
 
 /** Opens a connection that sends only `text`. */
 async function open(context: TestContext, address: string, text = ""): Promise<Socket> {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { mergeMetrics } from "../../../src/console/server/machine-probes.js";
+import { mergeMetrics } from "../../../src/console/server/machine-probes.ts";
 
 const family = (name: string, ...series: string[]): string =>
   [`# HELP ${name} Text.`, `# TYPE ${name} gauge`, ...series].join("\n");

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ask, type Question, serveConsole } from "./harness.js";
+import { ask, type Question, serveConsole } from "./harness.ts";
 
 /** The status with which a console without a cluster answers a request that its rules allow. */
 const ALLOWED = 503;

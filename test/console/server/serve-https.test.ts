@@ -4,12 +4,12 @@ import http from "node:http";
 import https from "node:https";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
-import { silentLogger } from "../../../src/base/ports.js";
-import { startServerConsole } from "../../../src/cli/local/server-console.js";
-import { resolve } from "../../../src/node/settings.js";
-import type { CertificateFiles } from "../../support/certificates.js";
-import { until } from "../../support/until.js";
-import { connectTls, ours, pemOf, portOf, read } from "../../wire/tls/tls-fixture.js";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { startServerConsole } from "../../../src/cli/local/server-console.ts";
+import { resolve } from "../../../src/node/settings.ts";
+import type { CertificateFiles } from "../../support/certificates.ts";
+import { until } from "../../support/until.ts";
+import { connectTls, ours, pemOf, portOf, read } from "../../wire/tls/tls-fixture.ts";
 
 async function serve(context: TestContext, mode: string, { certFile, keyFile }: CertificateFiles) {
   const lines: object[] = [];

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
-import { ask, serveConsole } from "./harness.js";
+import { ask, serveConsole } from "./harness.ts";
 
 const SCRIPT = "export const page = 1;\n".repeat(100);
 

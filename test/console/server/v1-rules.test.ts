@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NO_SECURITY } from "../../../src/console/console-security.js";
-import { ask, serveConsole } from "./harness.js";
+import { NO_SECURITY } from "../../../src/console/console-security.ts";
+import { ask, serveConsole } from "./harness.ts";
 
 const PATH = "/v1/topics/orders/records";
 /** The server of these tests has no cluster. */

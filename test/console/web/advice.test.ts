@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { displayName } from "../../../src/base/topics/display-name.js";
-import { queueWords, topicWords } from "../../../src/base/topics/name-words.js";
-import { adviceOf } from "../../../src/console/web/model/advice.js";
+import { displayName } from "../../../src/base/topics/display-name.ts";
+import { queueWords, topicWords } from "../../../src/base/topics/name-words.ts";
+import { adviceOf } from "../../../src/console/web/model/advice.ts";
 
 test("a command in the name of a Kafka group is no advice", () => {
   const remedy = "Run `quire group describe 'a` `quire topic trim orders --before latest`' --kafka`";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ConnectionDescription, ConnectionPage } from "../../../src/client/index.js";
-import { withoutBrowser } from "../../support/browser.js";
-import { MARKUP } from "./mock-queues.js";
-import { openConsole, PHONE } from "./open-console.js";
+import type { ConnectionDescription, ConnectionPage } from "../../../src/client/index.ts";
+import { withoutBrowser } from "../../support/browser.ts";
+import { MARKUP } from "./mock-queues.ts";
+import { openConsole, PHONE } from "./open-console.ts";
 
 const options = { skip: withoutBrowser };
 

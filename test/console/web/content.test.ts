@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { converted, isValidContent, newDataOf } from "../../../src/console/web/model/content.js";
+import { converted, isValidContent, newDataOf } from "../../../src/console/web/model/content.ts";
 
 test("base64 is sent as its bytes, also with line breaks and without padding", () => {
   for (const text of ["AP8=", "AP\n8", " AP8=\n"])

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Page, Route } from "playwright-core";
-import { withoutBrowser } from "../../support/browser.js";
-import { until } from "../../support/until.js";
-import { openConsole } from "./open-console.js";
+import { withoutBrowser } from "../../support/browser.ts";
+import { until } from "../../support/until.ts";
+import { openConsole } from "./open-console.ts";
 
 const options = { skip: withoutBrowser };
 const QUEUE = "/queues/orders/mailer";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
-import { withoutBrowser } from "../../support/browser.js";
-import { openConsole, PHONE, WIDE } from "./open-console.js";
+import { withoutBrowser } from "../../support/browser.ts";
+import { openConsole, PHONE, WIDE } from "./open-console.ts";
 
 const options = { skip: withoutBrowser };
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withoutBrowser } from "../../support/browser.js";
-import { openConsole } from "./open-console.js";
+import { withoutBrowser } from "../../support/browser.ts";
+import { openConsole } from "./open-console.ts";
 
 const options = { skip: withoutBrowser };
 

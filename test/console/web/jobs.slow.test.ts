@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
-import type { AccessRule } from "../../../src/client/index.js";
-import { withoutBrowser } from "../../support/browser.js";
-import { MARKUP } from "./mock-queues.js";
-import { openConsole } from "./open-console.js";
+import type { AccessRule } from "../../../src/client/index.ts";
+import { withoutBrowser } from "../../support/browser.ts";
+import { MARKUP } from "./mock-queues.ts";
+import { openConsole } from "./open-console.ts";
 
 const options = { skip: withoutBrowser };
 const QUEUE = "/queues/orders/mailer";

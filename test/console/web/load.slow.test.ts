@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ClusterLoad } from "../../../src/client/index.js";
-import { withoutBrowser } from "../../support/browser.js";
-import { MARKUP } from "./mock-queues.js";
-import { openConsole, PHONE } from "./open-console.js";
+import type { ClusterLoad } from "../../../src/client/index.ts";
+import { withoutBrowser } from "../../support/browser.ts";
+import { MARKUP } from "./mock-queues.ts";
+import { openConsole, PHONE } from "./open-console.ts";
 
 const rates = { busy: 0.61, operations: 9_400, waiting: 0.8 };
 const client = { nodeId: 2, protocol: "amqp", address: "10.0.0.7:51822", clientId: MARKUP.repeat(3), user: MARKUP };

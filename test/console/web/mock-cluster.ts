@@ -12,9 +12,9 @@ import type {
   Problem,
   TopicStatistics,
   Traffic,
-} from "../../../src/client/index.js";
-import type { ClusterAnswer, FoundRecord, TopicAnswer, WholeRecord } from "../../../src/console/api/messages.js";
-import { MOCK_QUEUES } from "./mock-queues.js";
+} from "../../../src/client/index.ts";
+import type { ClusterAnswer, FoundRecord, TopicAnswer, WholeRecord } from "../../../src/console/api/messages.ts";
+import { MOCK_QUEUES } from "./mock-queues.ts";
 
 export type Scenario = "busy" | "well" | "empty";
 

@@ -1,5 +1,5 @@
 /** The queue groups and schedules of the mock cluster. */
-import type { FlowDescription, QueueDescription, QueueStatistics, StatisticsPage } from "../../../src/client/index.js";
+import type { FlowDescription, QueueDescription, QueueStatistics, StatisticsPage } from "../../../src/client/index.ts";
 import type {
   Data,
   JobAnswer,
@@ -8,7 +8,7 @@ import type {
   SchedulesAnswer,
   WholeJob,
   WholeSchedule,
-} from "../../../src/console/api/messages.js";
+} from "../../../src/console/api/messages.ts";
 
 /** Text of users, which must never become markup. */
 export const MARKUP = '<img src="x" onerror="alert(1)">';

@@ -4,8 +4,8 @@ import { createReadStream, existsSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { extname, join } from "node:path";
-import type { BrokerStatistics, ClusterLoad, ConnectionPage, TransactionList } from "../../../src/client/index.js";
-import { clientRows } from "../../../src/console/api/client-rows.js";
+import type { BrokerStatistics, ClusterLoad, ConnectionPage, TransactionList } from "../../../src/client/index.ts";
+import { clientRows } from "../../../src/console/api/client-rows.ts";
 import type {
   Acknowledgement,
   ClusterAnswer,
@@ -13,11 +13,11 @@ import type {
   ResetAnswer,
   SearchLine,
   SessionAnswer,
-} from "../../../src/console/api/messages.js";
-import { SECURITY_HEADERS } from "../../../src/console/server/console-server.js";
-import { MockCluster, type Scenario } from "./mock-cluster.js";
-import { readQueues } from "./mock-queues.js";
-import { mockTraffic } from "./mock-traffic.js";
+} from "../../../src/console/api/messages.ts";
+import { SECURITY_HEADERS } from "../../../src/console/server/console-server.ts";
+import { MockCluster, type Scenario } from "./mock-cluster.ts";
+import { readQueues } from "./mock-queues.ts";
+import { mockTraffic } from "./mock-traffic.ts";
 
 const PAGE = join(process.cwd(), "dist/src/console/web");
 const TYPES: Readonly<Record<string, string>> = {

@@ -1,7 +1,7 @@
 /** The writers and readers of a topic with 100,000 producers. */
-import { partyName } from "../../../src/base/traffic/topic-traffic.js";
-import type { TopicParty, TopicTraffic } from "../../../src/client/index.js";
-import { MARKUP } from "./mock-queues.js";
+import { partyName } from "../../../src/base/traffic/topic-traffic.ts";
+import type { TopicParty, TopicTraffic } from "../../../src/client/index.ts";
+import { MARKUP } from "./mock-queues.ts";
 
 const party = (given: Partial<TopicParty> & Pick<TopicParty, "kind">): TopicParty => ({
   ...{ recordsPerSecond: undefined, lagRecords: undefined, lagMs: undefined, members: undefined },

@@ -1,7 +1,7 @@
 import type { TestContext } from "node:test";
 import type { BrowserContextOptions, Page } from "playwright-core";
-import { openPage, SharedPage } from "../../support/browser.js";
-import { type MockOptions, type MockServer, startMockServer } from "./mock-server.js";
+import { openPage, SharedPage } from "../../support/browser.ts";
+import { type MockOptions, type MockServer, startMockServer } from "./mock-server.ts";
 
 /** The time in the browser and in the mock cluster. */
 export const NOW_MS = Date.UTC(2026, 11, 23, 14, 3, 20);

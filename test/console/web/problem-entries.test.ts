@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { warningLines } from "../../../src/cli/status/security-warnings.js";
-import { problemEntries } from "../../../src/console/web/model/problem-entries.js";
-import { severities } from "../../../src/server/statistics/problems/problem.js";
-import { withTerminal } from "../../support/with-terminal.js";
+import { warningLines } from "../../../src/cli/status/security-warnings.ts";
+import { problemEntries } from "../../../src/console/web/model/problem-entries.ts";
+import { severities } from "../../../src/server/statistics/problems/problem.ts";
+import { withTerminal } from "../../support/with-terminal.ts";
 
 const many = (kind: string, length: number) =>
   Array.from({ length }, (_, at) => ({ kind, summary: `S${at}`, remedy: `R${at}` }));

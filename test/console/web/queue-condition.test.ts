@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { displayName } from "../../../src/base/topics/display-name.js";
-import type { TopicParty } from "../../../src/client/index.js";
-import { queueCondition } from "../../../src/console/web/model/queues.js";
-import { lagText } from "../../../src/console/web/model/traffic.js";
+import { displayName } from "../../../src/base/topics/display-name.ts";
+import type { TopicParty } from "../../../src/client/index.ts";
+import { queueCondition } from "../../../src/console/web/model/queues.ts";
+import { lagText } from "../../../src/console/web/model/traffic.ts";
 
 const backlog = {
   ...{ unreportedPartitions: 0, paused: false, waiting: 5, running: 0, oldestWaitingMs: 3_600_000 },

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withoutBrowser } from "../../support/browser.js";
-import { MARKUP } from "./mock-queues.js";
-import { openConsole } from "./open-console.js";
+import { withoutBrowser } from "../../support/browser.ts";
+import { MARKUP } from "./mock-queues.ts";
+import { openConsole } from "./open-console.ts";
 
 const options = { skip: withoutBrowser };
 

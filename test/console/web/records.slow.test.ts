@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { NewRecord } from "../../../src/console/api/messages.js";
-import { withoutBrowser } from "../../support/browser.js";
-import { until } from "../../support/until.js";
-import { HOSTILE_VALUE } from "./mock-cluster.js";
-import type { MockServer } from "./mock-server.js";
-import { openConsole } from "./open-console.js";
+import type { NewRecord } from "../../../src/console/api/messages.ts";
+import { withoutBrowser } from "../../support/browser.ts";
+import { until } from "../../support/until.ts";
+import { HOSTILE_VALUE } from "./mock-cluster.ts";
+import type { MockServer } from "./mock-server.ts";
+import { openConsole } from "./open-console.ts";
 
 const options = { skip: withoutBrowser };
 const RECORDS = "/topics/orders/records";

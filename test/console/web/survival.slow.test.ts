@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { explainDurability } from "../../../src/base/topics/explain-durability.js";
-import { change, healthy, outcomeOf } from "../../../src/console/web/model/survival.js";
-import { withoutBrowser } from "../../support/browser.js";
-import { openConsole } from "./open-console.js";
+import { explainDurability } from "../../../src/base/topics/explain-durability.ts";
+import { change, healthy, outcomeOf } from "../../../src/console/web/model/survival.ts";
+import { withoutBrowser } from "../../support/browser.ts";
+import { openConsole } from "./open-console.ts";
 
 /** Fails `down` brokers, the leader last if it is one of them. */
 function afterFailures(

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { offset, term } from "../../../src/base/ids.js";
-import { batchOf } from "../../support/batches.js";
-import { settle } from "../../support/fake-clock.js";
-import type { FakeReplica } from "../../support/fake-replica.js";
-import { MemoryMetrics } from "../../support/memory-metrics.js";
-import { AT, fixture } from "./fixture.js";
+import { offset, term } from "../../../src/base/ids.ts";
+import { batchOf } from "../../support/batches.ts";
+import { settle } from "../../support/fake-clock.ts";
+import type { FakeReplica } from "../../support/fake-replica.ts";
+import { MemoryMetrics } from "../../support/memory-metrics.ts";
+import { AT, fixture } from "./fixture.ts";
 
 /** Adds a batch that the leader has accepted at this time. */
 function addAt(replica: FakeReplica, acceptedTimeMs: number): void {

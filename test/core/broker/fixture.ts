@@ -1,14 +1,14 @@
-import type { ReplicaSetId } from "../../../src/base/ids.js";
-import { MIB } from "../../../src/base/limits.js";
-import { noOpMetrics } from "../../../src/base/ports.js";
-import { Scheduler } from "../../../src/base/scheduler/scheduler.js";
-import { type DataPlaneOptions, LocalDataPlane } from "../../../src/core/broker/data-plane.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { FakeGroupsView } from "../../support/fake-groups-view.js";
-import { FakeReplica } from "../../support/fake-replica.js";
-import { FakeView } from "../../support/fake-view.js";
-import { noQueues } from "../../support/no-queues.js";
-import { wallTime } from "../../support/wall-time.js";
+import type { ReplicaSetId } from "../../../src/base/ids.ts";
+import { MIB } from "../../../src/base/limits.ts";
+import { noOpMetrics } from "../../../src/base/ports.ts";
+import { Scheduler } from "../../../src/base/scheduler/scheduler.ts";
+import { type DataPlaneOptions, LocalDataPlane } from "../../../src/core/broker/data-plane.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { FakeGroupsView } from "../../support/fake-groups-view.ts";
+import { FakeReplica } from "../../support/fake-replica.ts";
+import { FakeView } from "../../support/fake-view.ts";
+import { noQueues } from "../../support/no-queues.ts";
+import { wallTime } from "../../support/wall-time.ts";
 
 export const AT = { topic: "orders", partition: 0 } as const;
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { offset } from "../../../src/base/ids.js";
-import { batchOf } from "../../support/batches.js";
-import { refusal } from "../../support/refusals.js";
-import { AT, fixture } from "./fixture.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { offset } from "../../../src/base/ids.ts";
+import { batchOf } from "../../support/batches.ts";
+import { refusal } from "../../support/refusals.ts";
+import { AT, fixture } from "./fixture.ts";
 
 type DataPlane = ReturnType<typeof fixture>["dataPlane"];
 

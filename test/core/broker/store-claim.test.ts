@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Clock, silentLogger } from "../../../src/base/ports.js";
-import type { Claim } from "../../../src/base/topics/stored-topics.js";
-import { delay } from "../../../src/base/waiting.js";
-import { Claimant } from "../../../src/core/broker/tiers/owner/claimant.js";
-import { LEASE_MS, type OwnerServices } from "../../../src/core/broker/tiers/owner/claims.js";
-import { HeldClaim } from "../../../src/core/broker/tiers/owner/held-claim.js";
-import { Machine } from "../../../src/testing/kernel/machine.js";
-import { World } from "../../simulation/kernel/world.js";
-import { MemoryTierStore } from "../../support/memory-tier-store.js";
+import { type Clock, silentLogger } from "../../../src/base/ports.ts";
+import type { Claim } from "../../../src/base/topics/stored-topics.ts";
+import { delay } from "../../../src/base/waiting.ts";
+import { Claimant } from "../../../src/core/broker/tiers/owner/claimant.ts";
+import { LEASE_MS, type OwnerServices } from "../../../src/core/broker/tiers/owner/claims.ts";
+import { HeldClaim } from "../../../src/core/broker/tiers/owner/held-claim.ts";
+import { Machine } from "../../../src/testing/kernel/machine.ts";
+import { World } from "../../simulation/kernel/world.ts";
+import { MemoryTierStore } from "../../support/memory-tier-store.ts";
 
 function clusterOf(world: World, store: MemoryTierStore, clusterId: string, formerIds: string[] = [], claim?: Claim) {
   const { clock, random } = new Machine({ world, name: clusterId }).start();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Transfers } from "../../../src/core/broker/tiers/upload/transfers.js";
-import { immediateLane } from "../../support/immediate-lane.js";
+import { Transfers } from "../../../src/core/broker/tiers/upload/transfers.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
 
 test("transfers share memory one after another, but not at the same time, after a failure or after a pause", async () => {
   let nowMs = 0;

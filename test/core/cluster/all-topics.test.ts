@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describeCluster } from "../../../src/api/describe-cluster.js";
-import { nodeId } from "../../../src/base/ids.js";
-import { finish, type Sliced } from "../../../src/base/scheduler/sliced.js";
-import { presentTopicIds } from "../../../src/core/cluster/all-topics.js";
-import { CompletenessSurvey } from "../../../src/core/cluster/completeness-survey.js";
-import { brokerProgress } from "../../../src/server/routing/operations/broker-progress.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { FakeView } from "../../support/fake-view.js";
+import { describeCluster } from "../../../src/api/describe-cluster.ts";
+import { nodeId } from "../../../src/base/ids.ts";
+import { finish, type Sliced } from "../../../src/base/scheduler/sliced.ts";
+import { presentTopicIds } from "../../../src/core/cluster/all-topics.ts";
+import { CompletenessSurvey } from "../../../src/core/cluster/completeness-survey.ts";
+import { brokerProgress } from "../../../src/server/routing/operations/broker-progress.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { FakeView } from "../../support/fake-view.ts";
 
 const PARTITIONS = 3_200;
 

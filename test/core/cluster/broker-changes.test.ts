@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
-import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
-import { silentLogger } from "../../../src/base/ports.js";
-import { COORDINATOR_TOPIC } from "../../../src/base/topics/coordinator-topic.js";
-import { BrokerChanges } from "../../../src/core/cluster/broker-changes.js";
-import { LeaderBalancer } from "../../../src/core/cluster/leader-balancer.js";
-import { LeadershipDrain } from "../../../src/core/cluster/leadership-drain.js";
-import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.js";
-import { broker, founding, node, spec } from "./examples.js";
-import { clusterOfThree, type FakeBroker } from "./fake-cluster.js";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
+import { METADATA_REPLICA_SET } from "../../../src/base/ids.ts";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { COORDINATOR_TOPIC } from "../../../src/base/topics/coordinator-topic.ts";
+import { BrokerChanges } from "../../../src/core/cluster/broker-changes.ts";
+import { LeaderBalancer } from "../../../src/core/cluster/leader-balancer.ts";
+import { LeadershipDrain } from "../../../src/core/cluster/leadership-drain.ts";
+import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.ts";
+import { broker, founding, node, spec } from "./examples.ts";
+import { clusterOfThree, type FakeBroker } from "./fake-cluster.ts";
 
 /** A cluster at the newest feature level whose brokers run the jobs that act on the states of brokers. */
 async function setUp(...founders: number[]) {

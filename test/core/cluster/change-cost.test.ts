@@ -1,12 +1,12 @@
 /** A change of the metadata costs what it changes, and not what exists. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
-import type { Sliced } from "../../../src/base/scheduler/sliced.js";
-import { everyReplica, finalBrokers } from "../../../src/core/cluster/metadata/partition-move.js";
-import { currentPlan } from "../../../src/core/cluster/moves/current-plan.js";
-import { broker, founding, id, node } from "./examples.js";
-import { clusterOfThree } from "./fake-cluster.js";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
+import type { Sliced } from "../../../src/base/scheduler/sliced.ts";
+import { everyReplica, finalBrokers } from "../../../src/core/cluster/metadata/partition-move.ts";
+import { currentPlan } from "../../../src/core/cluster/moves/current-plan.ts";
+import { broker, founding, id, node } from "./examples.ts";
+import { clusterOfThree } from "./fake-cluster.ts";
 
 async function withTopics(...names: string[]) {
   const cluster = await clusterOfThree(founding(1, 2, 3));

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId } from "../../../src/base/ids.js";
-import { silentLogger } from "../../../src/base/ports.js";
-import { ClusterClock } from "../../../src/core/cluster/cluster-clock.js";
-import { STEADY_MS } from "../../../src/core/cluster/cluster-time.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import { nodeId } from "../../../src/base/ids.ts";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { ClusterClock } from "../../../src/core/cluster/cluster-clock.ts";
+import { STEADY_MS } from "../../../src/core/cluster/cluster-time.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 const DAY_MS = 86_400_000;
 const WEEK_MS = 7 * DAY_MS;

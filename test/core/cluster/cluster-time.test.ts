@@ -7,8 +7,8 @@ import {
   type TimeState,
   timeAfter,
   unknownTime,
-} from "../../../src/core/cluster/cluster-time.js";
-import * as fc from "../../support/fast-check.js";
+} from "../../../src/core/cluster/cluster-time.ts";
+import * as fc from "../../support/fast-check.ts";
 
 const DAY_MS = 86_400_000;
 

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, METADATA_REPLICA_SET, type NodeId, nodeId, replicaId, term } from "../../../src/base/ids.js";
-import { finish } from "../../../src/base/scheduler/sliced.js";
-import { type CompletenessReport, reportCompleteness } from "../../../src/core/cluster/completeness.js";
-import { type Evidence, type Goals, judge, Reports } from "../../../src/core/cluster/completeness-judge.js";
-import { type Completeness, CompletenessSurvey } from "../../../src/core/cluster/completeness-survey.js";
-import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import type { Member } from "../../../src/core/replica/replica-ports.js";
-import { brokerAt, FakeView } from "../../support/fake-view.js";
-import { immediateLane } from "../../support/immediate-lane.js";
-import { batchOf, proposeTo, ReplicaCluster, SET } from "../replica/replica-cluster.js";
-import { ManualClock } from "./manual-clock.js";
+import { logIndex, METADATA_REPLICA_SET, type NodeId, nodeId, replicaId, term } from "../../../src/base/ids.ts";
+import { finish } from "../../../src/base/scheduler/sliced.ts";
+import { type CompletenessReport, reportCompleteness } from "../../../src/core/cluster/completeness.ts";
+import { type Evidence, type Goals, judge, Reports } from "../../../src/core/cluster/completeness-judge.ts";
+import { type Completeness, CompletenessSurvey } from "../../../src/core/cluster/completeness-survey.ts";
+import type { LocalReplica } from "../../../src/core/replica/replica.ts";
+import type { Member } from "../../../src/core/replica/replica-ports.ts";
+import { brokerAt, FakeView } from "../../support/fake-view.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
+import { batchOf, proposeTo, ReplicaCluster, SET } from "../replica/replica-cluster.ts";
+import { ManualClock } from "./manual-clock.ts";
 
 const member = (id: number): Member => ({ replicaId: replicaId(id), nodeId: nodeId(id) });
 

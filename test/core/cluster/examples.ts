@@ -1,8 +1,8 @@
-import type { NodeId, ReplicaId, ReplicaSetId } from "../../../src/base/ids.js";
-import { replicaId, replicaSetId, term } from "../../../src/base/ids.js";
-import type { Random } from "../../../src/base/ports.js";
-import { type FoundingRecord, makeFoundingRecord } from "../../../src/core/cluster/formation/cluster-membership.js";
-import type { BrokerInfo, TopicSettings, TopicSpec } from "../../../src/core/cluster/view.js";
+import type { NodeId, ReplicaId, ReplicaSetId } from "../../../src/base/ids.ts";
+import { replicaId, replicaSetId, term } from "../../../src/base/ids.ts";
+import type { Random } from "../../../src/base/ports.ts";
+import { type FoundingRecord, makeFoundingRecord } from "../../../src/core/cluster/formation/cluster-membership.ts";
+import type { BrokerInfo, TopicSettings, TopicSpec } from "../../../src/core/cluster/view.ts";
 
 export const node = (id: number): NodeId => id as NodeId;
 export const id = (set: number): ReplicaSetId => replicaSetId(set);

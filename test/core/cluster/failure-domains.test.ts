@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { NodeId } from "../../../src/base/ids.js";
-import { finish } from "../../../src/base/scheduler/sliced.js";
-import type { BalanceInput, PlannedMove } from "../../../src/core/cluster/balance/balance-types.js";
-import { planBalance } from "../../../src/core/cluster/balance/plan-balance.js";
-import { candidatesFor, defaultReplicas, place } from "../../../src/core/cluster/controller/placement.js";
-import { planVoters } from "../../../src/core/cluster/metadata-voters.js";
-import { BrokerChooser } from "../../../src/core/cluster/moves/choose-brokers.js";
-import { planEvacuation } from "../../../src/core/cluster/moves/plan-evacuation.js";
-import type { BrokerInfo, TopicInfo } from "../../../src/core/cluster/view.js";
-import * as fc from "../../support/fast-check.js";
-import { broker, id, node, rid, spec } from "./examples.js";
+import type { NodeId } from "../../../src/base/ids.ts";
+import { finish } from "../../../src/base/scheduler/sliced.ts";
+import type { BalanceInput, PlannedMove } from "../../../src/core/cluster/balance/balance-types.ts";
+import { planBalance } from "../../../src/core/cluster/balance/plan-balance.ts";
+import { candidatesFor, defaultReplicas, place } from "../../../src/core/cluster/controller/placement.ts";
+import { planVoters } from "../../../src/core/cluster/metadata-voters.ts";
+import { BrokerChooser } from "../../../src/core/cluster/moves/choose-brokers.ts";
+import { planEvacuation } from "../../../src/core/cluster/moves/plan-evacuation.ts";
+import type { BrokerInfo, TopicInfo } from "../../../src/core/cluster/view.ts";
+import * as fc from "../../support/fast-check.ts";
+import { broker, id, node, rid, spec } from "./examples.ts";
 
 /**
  * The brokers that `processes` gives: the first one of each machine names no machine. With `racks`, the machines take

@@ -3,25 +3,25 @@
  * if W voters are up (in both sets of a joint configuration). Tests elect the leaders.
  */
 import assert from "node:assert/strict";
-import type { QuireError } from "../../../src/base/errors.js";
-import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
-import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../../src/base/ids.js";
-import { silentLogger } from "../../../src/base/ports.js";
-import { Scheduler } from "../../../src/base/scheduler/scheduler.js";
-import { type Controller, createController } from "../../../src/core/cluster/controller/controller.js";
-import { type FoundingRecord, metadataInitial } from "../../../src/core/cluster/formation/cluster-membership.js";
-import { LocalView } from "../../../src/core/cluster/local-view.js";
-import { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.js";
-import { MoveJob } from "../../../src/core/cluster/moves/move-job.js";
-import { MoveReporter, type ReportMoves } from "../../../src/core/cluster/moves/move-report.js";
-import { OwnLeaderships } from "../../../src/core/cluster/own-leaderships.js";
-import { Reconciler } from "../../../src/core/cluster/reconciler.js";
-import type { BrokerInfo } from "../../../src/core/cluster/view.js";
-import type { Frame, Member, QuorumSet, ReplicaRecord } from "../../../src/core/replica/replica-ports.js";
-import { EntryKind } from "../../../src/core/replica/replica-ports.js";
-import { seededRandom, settings } from "./examples.js";
-import { FakeHost, FakeSet } from "./fake-replicas.js";
-import { ManualClock } from "./manual-clock.js";
+import type { QuireError } from "../../../src/base/errors.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../../src/base/ids.ts";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { Scheduler } from "../../../src/base/scheduler/scheduler.ts";
+import { type Controller, createController } from "../../../src/core/cluster/controller/controller.ts";
+import { type FoundingRecord, metadataInitial } from "../../../src/core/cluster/formation/cluster-membership.ts";
+import { LocalView } from "../../../src/core/cluster/local-view.ts";
+import { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.ts";
+import { MoveJob } from "../../../src/core/cluster/moves/move-job.ts";
+import { MoveReporter, type ReportMoves } from "../../../src/core/cluster/moves/move-report.ts";
+import { OwnLeaderships } from "../../../src/core/cluster/own-leaderships.ts";
+import { Reconciler } from "../../../src/core/cluster/reconciler.ts";
+import type { BrokerInfo } from "../../../src/core/cluster/view.ts";
+import type { Frame, Member, QuorumSet, ReplicaRecord } from "../../../src/core/replica/replica-ports.ts";
+import { EntryKind } from "../../../src/core/replica/replica-ports.ts";
+import { seededRandom, settings } from "./examples.ts";
+import { FakeHost, FakeSet } from "./fake-replicas.ts";
+import { ManualClock } from "./manual-clock.ts";
 
 /** The disk of a broker, which outlives the process. */
 export interface Disk {

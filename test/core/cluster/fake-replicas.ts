@@ -4,7 +4,7 @@
  */
 
 import assert from "node:assert/strict";
-import { QuireError } from "../../../src/base/errors.js";
+import { QuireError } from "../../../src/base/errors.ts";
 import {
   type LogIndex,
   METADATA_REPLICA_SET,
@@ -13,9 +13,9 @@ import {
   type ReplicaId,
   type ReplicaSetId,
   type Term,
-} from "../../../src/base/ids.js";
-import { checkQuorum } from "../../../src/base/topics/quorum-settings.js";
-import { Leadership } from "../../../src/core/replica/leadership.js";
+} from "../../../src/base/ids.ts";
+import { checkQuorum } from "../../../src/base/topics/quorum-settings.ts";
+import { Leadership } from "../../../src/core/replica/leadership.ts";
 import type {
   Committed,
   Configuration,
@@ -28,9 +28,9 @@ import type {
   Replica,
   ReplicaManager,
   ReplicaSpec,
-} from "../../../src/core/replica/replica-ports.js";
-import { EntryKind } from "../../../src/core/replica/replica-ports.js";
-import type { FakeBroker } from "./fake-cluster.js";
+} from "../../../src/core/replica/replica-ports.ts";
+import { EntryKind } from "../../../src/core/replica/replica-ports.ts";
+import type { FakeBroker } from "./fake-cluster.ts";
 
 export class FakeSet {
   readonly id: ReplicaSetId;

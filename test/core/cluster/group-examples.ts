@@ -1,5 +1,5 @@
-import type { GroupChange, GroupInfo, GroupMemberInfo } from "../../../src/core/cluster/group-info.js";
-import { node } from "./examples.js";
+import type { GroupChange, GroupInfo, GroupMemberInfo } from "../../../src/core/cluster/group-info.ts";
+import { node } from "./examples.ts";
 
 export const member = (memberId: string, rest: Partial<GroupMemberInfo> = {}): GroupMemberInfo => ({
   memberId,

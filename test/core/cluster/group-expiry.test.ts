@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { silentLogger } from "../../../src/base/ports.js";
-import { GroupExpiry } from "../../../src/core/cluster/group-expiry.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { FakeGroupsView } from "../../support/fake-groups-view.js";
-import { wallTime } from "../../support/wall-time.js";
-import { change, member } from "./group-examples.js";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { GroupExpiry } from "../../../src/core/cluster/group-expiry.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { FakeGroupsView } from "../../support/fake-groups-view.ts";
+import { wallTime } from "../../support/wall-time.ts";
+import { change, member } from "./group-examples.ts";
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
-import { silentLogger } from "../../../src/base/ports.js";
-import { LeaderBalancer, type Misplaced, planTransfers } from "../../../src/core/cluster/leader-balancer.js";
-import { LocalView } from "../../../src/core/cluster/local-view.js";
-import { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.js";
-import { StartingBrokers } from "../../../src/core/cluster/starting-brokers.js";
-import { founding, id, node, spec, term } from "./examples.js";
-import { ManualClock } from "./manual-clock.js";
+import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { LeaderBalancer, type Misplaced, planTransfers } from "../../../src/core/cluster/leader-balancer.ts";
+import { LocalView } from "../../../src/core/cluster/local-view.ts";
+import { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.ts";
+import { StartingBrokers } from "../../../src/core/cluster/starting-brokers.ts";
+import { founding, id, node, spec, term } from "./examples.ts";
+import { ManualClock } from "./manual-clock.ts";
 
 const misplaced = (partition: number, changes: Partial<Misplaced> = {}): Misplaced => ({
   at: { topic: "orders", partition },

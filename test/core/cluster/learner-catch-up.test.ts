@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LearnerCatchUp } from "../../../src/core/cluster/learner-catch-up.js";
-import { id, rid } from "./examples.js";
+import { LearnerCatchUp } from "../../../src/core/cluster/learner-catch-up.ts";
+import { id, rid } from "./examples.ts";
 
 test("under load, a learner has caught up when it keeps pace with the leader", () => {
   const leader = {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { LinkHealth, LinkReport } from "../../../src/base/cluster/link-health.js";
-import { nodeId } from "../../../src/base/ids.js";
-import { LinkMonitor, type LinkMonitorOptions } from "../../../src/core/cluster/link-monitor.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { recordingLogger } from "../../support/recording-logger.js";
+import type { LinkHealth, LinkReport } from "../../../src/base/cluster/link-health.ts";
+import { nodeId } from "../../../src/base/ids.ts";
+import { LinkMonitor, type LinkMonitorOptions } from "../../../src/core/cluster/link-monitor.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { recordingLogger } from "../../support/recording-logger.ts";
 
 /** Starts the monitor of broker 1. */
 function startMonitor(known: readonly number[], isAlive: (id: number) => boolean) {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
-import { LocalView, type LocalViewOptions } from "../../../src/core/cluster/local-view.js";
-import { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.js";
-import type { Replica } from "../../../src/core/replica/replica-ports.js";
-import { founding, id, node, spec, term } from "./examples.js";
-import { ManualClock } from "./manual-clock.js";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
+import { LocalView, type LocalViewOptions } from "../../../src/core/cluster/local-view.ts";
+import { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.ts";
+import type { Replica } from "../../../src/core/replica/replica-ports.ts";
+import { founding, id, node, spec, term } from "./examples.ts";
+import { ManualClock } from "./manual-clock.ts";
 
 function setUp(partitions = 1, options: Pick<LocalViewOptions, "lane"> = {}) {
   const clock = new ManualClock();

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../../../src/base/ports.js";
+import type { Clock, Timer } from "../../../src/base/ports.ts";
 
 /** A clock that advances only when a test says so. */
 export class ManualClock implements Clock {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { planVoters, type VoterCandidate } from "../../../src/core/cluster/metadata-voters.js";
-import * as fc from "../../support/fast-check.js";
-import { node } from "./examples.js";
+import { planVoters, type VoterCandidate } from "../../../src/core/cluster/metadata-voters.ts";
+import * as fc from "../../support/fast-check.ts";
+import { node } from "./examples.ts";
 
 const other = (nodeId: number, changes: Partial<VoterCandidate> = {}): VoterCandidate => ({
   ...{ nodeId: node(nodeId), rack: "", isAlive: true, isChosen: false, isVoting: false },

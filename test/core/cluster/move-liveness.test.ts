@@ -4,14 +4,14 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
-import type { NodeId, ReplicaId } from "../../../src/base/ids.js";
-import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.js";
-import { everyReplica } from "../../../src/core/cluster/metadata/partition-move.js";
-import { planSteps } from "../../../src/core/cluster/moves/plan-steps.js";
-import { planConfiguration, planExit } from "../../../src/core/cluster/reconcile-plan.js";
-import type { Configuration, Member, QuorumSet } from "../../../src/core/replica/replica-ports.js";
-import { broker, founding, id, node, spec } from "./examples.js";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
+import type { NodeId, ReplicaId } from "../../../src/base/ids.ts";
+import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.ts";
+import { everyReplica } from "../../../src/core/cluster/metadata/partition-move.ts";
+import { planSteps } from "../../../src/core/cluster/moves/plan-steps.ts";
+import { planConfiguration, planExit } from "../../../src/core/cluster/reconcile-plan.ts";
+import type { Configuration, Member, QuorumSet } from "../../../src/core/replica/replica-ports.ts";
+import { broker, founding, id, node, spec } from "./examples.ts";
 
 const SET = id(1);
 const ROUNDS_MAX = 20;

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ownCall } from "../../../src/base/call-context.js";
-import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
-import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
-import { COORDINATOR_TOPIC } from "../../../src/base/topics/coordinator-topic.js";
-import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.js";
-import { JOINING_PER_BROKER_MAX } from "../../../src/core/cluster/moves/plan-steps.js";
-import type { TopicRequest } from "../../../src/core/cluster/view.js";
-import { defineControllerCalls } from "../../../src/server/routing/operations/controller-calls.js";
-import type { Routing } from "../../../src/server/routing/routing.js";
-import { immediateLane } from "../../support/immediate-lane.js";
-import { localPeers } from "../../support/local-peers.js";
-import { broker, founding, id, node } from "./examples.js";
-import { clusterOfThree, type FakeBroker, type FakeCluster } from "./fake-cluster.js";
+import { ownCall } from "../../../src/base/call-context.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
+import { METADATA_REPLICA_SET } from "../../../src/base/ids.ts";
+import { COORDINATOR_TOPIC } from "../../../src/base/topics/coordinator-topic.ts";
+import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.ts";
+import { JOINING_PER_BROKER_MAX } from "../../../src/core/cluster/moves/plan-steps.ts";
+import type { TopicRequest } from "../../../src/core/cluster/view.ts";
+import { defineControllerCalls } from "../../../src/server/routing/operations/controller-calls.ts";
+import type { Routing } from "../../../src/server/routing/routing.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
+import { localPeers } from "../../support/local-peers.ts";
+import { broker, founding, id, node } from "./examples.ts";
+import { clusterOfThree, type FakeBroker, type FakeCluster } from "./fake-cluster.ts";
 
 /** A topic on brokers 1 to 3, whose partitions broker 1 leads if it can, and brokers 4 to 6 without replicas. */
 async function sixBrokers(topic: Partial<TopicRequest> = {}) {

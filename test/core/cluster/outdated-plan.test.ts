@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startTestCluster } from "../../../src/testing/index.js";
+import { startTestCluster } from "../../../src/testing/index.ts";
 
 test("a plan is refused for a later topic of the same name", async (t) => {
   const cluster = await startTestCluster({ seed: 1 });

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ReplicaCondition } from "../../../src/base/cluster/replica-condition.js";
-import { nodeId, type ReplicaSetId } from "../../../src/base/ids.js";
-import { OwnCompleteness } from "../../../src/core/cluster/own-completeness.js";
+import type { ReplicaCondition } from "../../../src/base/cluster/replica-condition.ts";
+import { nodeId, type ReplicaSetId } from "../../../src/base/ids.ts";
+import { OwnCompleteness } from "../../../src/core/cluster/own-completeness.ts";
 
 type Row = readonly [replicaSet: number, broker: number, condition: ReplicaCondition];
 

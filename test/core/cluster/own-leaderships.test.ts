@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { OwnLeaderships } from "../../../src/core/cluster/own-leaderships.js";
-import type { Replica } from "../../../src/core/replica/replica-ports.js";
-import { id, term } from "./examples.js";
-import { ManualClock } from "./manual-clock.js";
+import { OwnLeaderships } from "../../../src/core/cluster/own-leaderships.ts";
+import type { Replica } from "../../../src/core/replica/replica-ports.ts";
+import { id, term } from "./examples.ts";
+import { ManualClock } from "./manual-clock.ts";
 
 test("leaderships are announced once in a turn, and ended when they are over", async () => {
   const clock = new ManualClock();

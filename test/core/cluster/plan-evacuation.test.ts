@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { finish } from "../../../src/base/scheduler/sliced.js";
-import type { ChooserView } from "../../../src/core/cluster/moves/choose-brokers.js";
+import { finish } from "../../../src/base/scheduler/sliced.ts";
+import type { ChooserView } from "../../../src/core/cluster/moves/choose-brokers.ts";
 import {
   countDomainLosses,
   evacuationObstacle,
   planEvacuation,
   planSuccession,
-} from "../../../src/core/cluster/moves/plan-evacuation.js";
-import type { BrokerInfo, TopicInfo } from "../../../src/core/cluster/view.js";
-import { broker, id, node, rid, spec } from "./examples.js";
+} from "../../../src/core/cluster/moves/plan-evacuation.ts";
+import type { BrokerInfo, TopicInfo } from "../../../src/core/cluster/view.ts";
+import { broker, id, node, rid, spec } from "./examples.ts";
 
 function viewOf(
   brokers: readonly BrokerInfo[],

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { features } from "../../../src/base/feature-level.js";
-import { silentLogger } from "../../../src/base/ports.js";
-import type { MetadataCommand } from "../../../src/core/cluster/metadata/metadata-sections.js";
-import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.js";
-import { ProducerNameExpiry } from "../../../src/core/cluster/producer-name-expiry.js";
-import { ProducerUses } from "../../../src/core/cluster/producer-uses.js";
-import type { ProducerInfo } from "../../../src/core/cluster/view.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { leadershipOf } from "../../support/fake-leadership.js";
-import { founding } from "./examples.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { features } from "../../../src/base/feature-level.ts";
+import { silentLogger } from "../../../src/base/ports.ts";
+import type { MetadataCommand } from "../../../src/core/cluster/metadata/metadata-sections.ts";
+import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.ts";
+import { ProducerNameExpiry } from "../../../src/core/cluster/producer-name-expiry.ts";
+import { ProducerUses } from "../../../src/core/cluster/producer-uses.ts";
+import type { ProducerInfo } from "../../../src/core/cluster/view.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { leadershipOf } from "../../support/fake-leadership.ts";
+import { founding } from "./examples.ts";
 
 const CHECK_MS = 1_000;
 const EXPIRE_MS = 32 * CHECK_MS;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { majority, quorumProblem } from "../../../src/base/topics/quorum-settings.js";
-import { planConfiguration, planReplica, type ReplicaSituation } from "../../../src/core/cluster/reconcile-plan.js";
-import type { Configuration, Member } from "../../../src/core/replica/replica-ports.js";
-import * as fc from "../../support/fast-check.js";
-import { node, rid } from "./examples.js";
+import { majority, quorumProblem } from "../../../src/base/topics/quorum-settings.ts";
+import { planConfiguration, planReplica, type ReplicaSituation } from "../../../src/core/cluster/reconcile-plan.ts";
+import type { Configuration, Member } from "../../../src/core/replica/replica-ports.ts";
+import * as fc from "../../support/fast-check.ts";
+import { node, rid } from "./examples.ts";
 
 const situation = (changes: Partial<ReplicaSituation>): ReplicaSituation => ({
   assigned: undefined,

@@ -1,10 +1,10 @@
 /** What waits for what in the reconciler. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { metadataInitial } from "../../../src/core/cluster/formation/cluster-membership.js";
-import { founding, id, node, settings } from "./examples.js";
-import { clusterOfThree, FakeBroker } from "./fake-cluster.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { metadataInitial } from "../../../src/core/cluster/formation/cluster-membership.ts";
+import { founding, id, node, settings } from "./examples.ts";
+import { clusterOfThree, FakeBroker } from "./fake-cluster.ts";
 
 async function withTopic(partitions: number) {
   const cluster = await clusterOfThree(founding(1, 2, 3));

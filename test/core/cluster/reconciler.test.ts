@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
-import { METADATA_REPLICA_SET, type ReplicaId } from "../../../src/base/ids.js";
-import { broker, founding, id, node } from "./examples.js";
-import { clusterOfThree, type Disk, type FakeBroker, FakeCluster } from "./fake-cluster.js";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
+import { METADATA_REPLICA_SET, type ReplicaId } from "../../../src/base/ids.ts";
+import { broker, founding, id, node } from "./examples.ts";
+import { clusterOfThree, type Disk, type FakeBroker, FakeCluster } from "./fake-cluster.ts";
 
 async function withTopic(partitions = 1): Promise<{ cluster: FakeCluster; one: FakeBroker }> {
   const cluster = await clusterOfThree(founding(1, 2, 3));

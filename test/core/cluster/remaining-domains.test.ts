@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../src/base/feature-level.js";
-import type { BrokerInfo } from "../../../src/core/cluster/view.js";
-import { broker, founding, node } from "./examples.js";
-import { clusterOfThree } from "./fake-cluster.js";
+import { features } from "../../../src/base/feature-level.ts";
+import type { BrokerInfo } from "../../../src/core/cluster/view.ts";
+import { broker, founding, node } from "./examples.ts";
+import { clusterOfThree } from "./fake-cluster.ts";
 
 /** Returns the controller of the founders 1 to 3, each on a machine of its own, and of the further brokers. */
 async function controllerWith(

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startTestCluster } from "../../../src/testing/index.js";
+import { startTestCluster } from "../../../src/testing/index.ts";
 
 test("a removal passes over the broker with the fewest replicas if its disk would exceed the limit", async (t) => {
   const cluster = await startTestCluster({ seed: 1, settings: { "disk.reserveBytes": "1004MiB" } });

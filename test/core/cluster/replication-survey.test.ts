@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, nodeId, offset, type ReplicaSetId, replicaId, term } from "../../../src/base/ids.js";
-import { ReplicationSurvey } from "../../../src/core/cluster/replication-survey.js";
-import type { Replica } from "../../../src/core/replica/replica-ports.js";
-import { finish } from "../../server/statistics/history/snapshot-of.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { FakeView } from "../../support/fake-view.js";
+import { logIndex, nodeId, offset, type ReplicaSetId, replicaId, term } from "../../../src/base/ids.ts";
+import { ReplicationSurvey } from "../../../src/core/cluster/replication-survey.ts";
+import type { Replica } from "../../../src/core/replica/replica-ports.ts";
+import { finish } from "../../server/statistics/history/snapshot-of.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { FakeView } from "../../support/fake-view.ts";
 
 /**
  * The leader of a partition with replicas on brokers 1, 2 and 3. Each of its 1,000 entries has two records of 50 bytes.

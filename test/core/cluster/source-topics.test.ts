@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SourceTopics } from "../../../src/core/cluster/source-topics.js";
+import { SourceTopics } from "../../../src/core/cluster/source-topics.ts";
 
 test("a name that is too long for a topic has no sources, however many it shows", () => {
   const sources = new SourceTopics();

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AccessRule } from "../../../src/base/access/access.js";
-import { accessLimits } from "../../../src/base/limits.js";
-import { Access } from "../../../src/core/cluster/metadata/access.js";
-import { userDigest } from "../../../src/core/cluster/user-digest.js";
+import type { AccessRule } from "../../../src/base/access/access.ts";
+import { accessLimits } from "../../../src/base/limits.ts";
+import { Access } from "../../../src/core/cluster/metadata/access.ts";
+import { userDigest } from "../../../src/core/cluster/user-digest.ts";
 
 const rule = (name: string): AccessRule => ({
   principal: "user:a",

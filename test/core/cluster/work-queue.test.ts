@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { WorkQueue } from "../../../src/core/cluster/work-queue.js";
-import { ManualClock } from "./manual-clock.js";
+import { WorkQueue } from "../../../src/core/cluster/work-queue.ts";
+import { ManualClock } from "./manual-clock.ts";
 
 function setUp(concurrency = 2) {
   const clock = new ManualClock();

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, term } from "../../../src/base/ids.js";
-import { type Core, createCore } from "../../../src/core/consensus/core.js";
-import { EntryKind, type Message } from "../../../src/core/consensus/types.js";
-import { member } from "./model-node.js";
+import { logIndex, term } from "../../../src/base/ids.ts";
+import { type Core, createCore } from "../../../src/core/consensus/core.ts";
+import { EntryKind, type Message } from "../../../src/core/consensus/types.ts";
+import { member } from "./model-node.ts";
 
 const LEADER = member(1);
 const at = (index: number, inTerm: number) => ({ index: logIndex(index), term: term(inTerm) });

@@ -1,8 +1,8 @@
 /** What a crash does to the disks of the simulation. */
-import { logIndex } from "../../../src/base/ids.js";
-import type { ModelCluster } from "./model-cluster.js";
-import type { ModelNode } from "./model-node.js";
-import type { SeededRandom } from "./seeded-random.js";
+import { logIndex } from "../../../src/base/ids.ts";
+import type { ModelCluster } from "./model-cluster.ts";
+import type { ModelNode } from "./model-node.ts";
+import type { SeededRandom } from "./seeded-random.ts";
 
 /** Keeps any prefix of the unsynced entries. An unsynced truncation may be undone. */
 export function loseUnsynced(random: SeededRandom, node: ModelNode): void {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type LogIndex, logIndex, replicaId, type Term, term } from "../../../src/base/ids.js";
-import { onTailReply } from "../../../src/core/consensus/doubt.js";
-import { createState } from "../../../src/core/consensus/state.js";
-import type { CoreOptions, LogPosition, TermRun } from "../../../src/core/consensus/types.js";
-import { type HistoryEntry, type HistoryReplica, QuorumHistory } from "./quorum-history.js";
-import { SeededRandom } from "./seeded-random.js";
+import { type LogIndex, logIndex, replicaId, type Term, term } from "../../../src/base/ids.ts";
+import { onTailReply } from "../../../src/core/consensus/doubt.ts";
+import { createState } from "../../../src/core/consensus/state.ts";
+import type { CoreOptions, LogPosition, TermRun } from "../../../src/core/consensus/types.ts";
+import { type HistoryEntry, type HistoryReplica, QuorumHistory } from "./quorum-history.ts";
+import { SeededRandom } from "./seeded-random.ts";
 
 const HISTORIES = 20_000;
 const options: CoreOptions = {

@@ -1,6 +1,6 @@
 /** Safety rule 10 during a change of voters: when a doubt halts a replica set, and what the rule prevents. */
 import { test } from "node:test";
-import { scenario } from "./scenario.js";
+import { scenario } from "./scenario.ts";
 
 for (const kind of ["torn", "damaged"]) {
   test(`one ${kind} log that lacks the joint configuration halts a change to W = N, because every pre-vote needs that replica`, () =>

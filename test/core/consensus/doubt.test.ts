@@ -1,5 +1,5 @@
 import { test } from "node:test";
-import { scenario } from "./scenario.js";
+import { scenario } from "./scenario.ts";
 
 test("a replica in doubt does not vote by comparing logs, because the entries that it lost may be committed", () =>
   scenario(`

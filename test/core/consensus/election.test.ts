@@ -1,5 +1,5 @@
 import { test } from "node:test";
-import { scenario } from "./scenario.js";
+import { scenario } from "./scenario.ts";
 
 test("an entry of an older term does not commit because enough replicas have it (Figure 8 of the Raft paper)", () =>
   scenario(`

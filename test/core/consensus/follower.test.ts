@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, replicaId, term } from "../../../src/base/ids.js";
-import { createCore } from "../../../src/core/consensus/core.js";
-import { configurationOf } from "./model-cluster.js";
-import { member } from "./model-node.js";
+import { logIndex, replicaId, term } from "../../../src/base/ids.ts";
+import { createCore } from "../../../src/core/consensus/core.ts";
+import { configurationOf } from "./model-cluster.ts";
+import { member } from "./model-node.ts";
 
 const CORE = {
   heartbeatTicks: 1,

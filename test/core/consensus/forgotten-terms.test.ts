@@ -1,5 +1,5 @@
 import { test } from "node:test";
-import { scenario } from "./scenario.js";
+import { scenario } from "./scenario.ts";
 
 test("a replica that has forgotten its vote does not help the former leader to commit", () =>
   scenario(`

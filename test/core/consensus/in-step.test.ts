@@ -1,6 +1,6 @@
 /** When a follower may serve readers. */
 import { test } from "node:test";
-import { scenario } from "./scenario.js";
+import { scenario } from "./scenario.ts";
 
 test("a follower in doubt is out of step, although it follows a leader and has all committed entries", () =>
   scenario(`

@@ -2,10 +2,10 @@
  * Several model nodes and the messages between them. Checks the invariants of one replica set
  * (`docs/reference/safety.md`) after every step of every node.
  */
-import { assert } from "../../../src/base/assert.js";
-import { type LogIndex, logIndex, type ReplicaId, type Term } from "../../../src/base/ids.js";
-import type { Configuration, CoreOptions, LogPosition, QuorumSet } from "../../../src/core/consensus/types.js";
-import { type Disk, type ModelEffect, type ModelEntry, type ModelMessage, ModelNode, member } from "./model-node.js";
+import { assert } from "../../../src/base/assert.ts";
+import { type LogIndex, logIndex, type ReplicaId, type Term } from "../../../src/base/ids.ts";
+import type { Configuration, CoreOptions, LogPosition, QuorumSet } from "../../../src/core/consensus/types.ts";
+import { type Disk, type ModelEffect, type ModelEntry, type ModelMessage, ModelNode, member } from "./model-node.ts";
 
 export interface Envelope {
   readonly from: ReplicaId;

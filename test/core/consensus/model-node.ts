@@ -2,7 +2,7 @@
  * One replica in the tests: a core, and a disk that keeps only synced data. It carries out effects like the runner in
  * `src/core/replica/`, but each write waits until the test ends it.
  */
-import { assert } from "../../../src/base/assert.js";
+import { assert } from "../../../src/base/assert.ts";
 import {
   indexPlus,
   type LogIndex,
@@ -12,8 +12,8 @@ import {
   replicaId,
   type Term,
   term,
-} from "../../../src/base/ids.js";
-import { type Core, createCore } from "../../../src/core/consensus/core.js";
+} from "../../../src/base/ids.ts";
+import { type Core, createCore } from "../../../src/core/consensus/core.ts";
 import type {
   Configuration,
   CoreOptions,
@@ -28,7 +28,7 @@ import type {
   Role,
   SnapshotMeta,
   TermRun,
-} from "../../../src/core/consensus/types.js";
+} from "../../../src/core/consensus/types.ts";
 
 export type ModelEntry = Entry<string>;
 export type ModelEffect = Effect<string>;

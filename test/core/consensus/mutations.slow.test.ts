@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { mutate } from "../../support/mutate.js";
-import { MUTATIONS, type Mutation } from "./mutations.js";
+import { mutate } from "../../support/mutate.ts";
+import { MUTATIONS, type Mutation } from "./mutations.ts";
 
 /**
  * Most mistakes are found within ten seeds. Committing entries of older terms goes wrong only after five events in a
@@ -27,13 +27,13 @@ const LIKELY_SEEDS: Readonly<Record<string, number>> = {
   "a report that its leader still leads puts a follower to sleep that was awake": 63,
 };
 
-const built = fileURLToPath(new URL("../../..", import.meta.url));
+const root = fileURLToPath(new URL("../../..", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "quire-mutations-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-type Simulations = typeof import("./simulation.js");
+type Simulations = typeof import("./simulation.ts");
 
-const isLoadable = (path: string): boolean => !/\.(d\.ts|map|test\.js)$/.test(path);
+const isLoadable = (path: string): boolean => !path.endsWith(".test.ts");
 
 /** Copies the core and its simulation, and makes the mistake in the copy. */
 async function broken({ file, find, replace }: Mutation, at: number): Promise<Simulations> {
@@ -41,11 +41,11 @@ async function broken({ file, find, replace }: Mutation, at: number): Promise<Si
   mkdirSync(copy);
   writeFileSync(join(copy, "package.json"), '{ "type": "module" }');
   for (const part of ["src/base", "src/core/consensus", "test/core/consensus"])
-    cpSync(join(built, part), join(copy, part), { recursive: true, filter: isLoadable });
+    cpSync(join(root, part), join(copy, part), { recursive: true, filter: isLoadable });
   const path = join(copy, "src/core/consensus", file);
   const code = readFileSync(path, "utf8");
   writeFileSync(path, mutate(code, { file, find, replace }));
-  return (await import(pathToFileURL(join(copy, "test/core/consensus/simulation.js")).href)) as Simulations;
+  return (await import(pathToFileURL(join(copy, "test/core/consensus/simulation.ts")).href)) as Simulations;
 }
 
 /** A seed whose run breaks an invariant. */

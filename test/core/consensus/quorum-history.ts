@@ -2,12 +2,12 @@
  * A random history of one replica set that keeps the safety rules: elections, replication, commits and changes of W and
  * R. It has only logs, and the voters stay.
  */
-import { nodeId, replicaId } from "../../../src/base/ids.js";
-import { quorumProblem } from "../../../src/base/topics/quorum-settings.js";
-import { leaveJoint, planChange } from "../../../src/core/consensus/configuration.js";
-import { hasQuorum } from "../../../src/core/consensus/quorum.js";
-import type { Configuration } from "../../../src/core/consensus/types.js";
-import type { SeededRandom } from "./seeded-random.js";
+import { nodeId, replicaId } from "../../../src/base/ids.ts";
+import { quorumProblem } from "../../../src/base/topics/quorum-settings.ts";
+import { leaveJoint, planChange } from "../../../src/core/consensus/configuration.ts";
+import { hasQuorum } from "../../../src/core/consensus/quorum.ts";
+import type { Configuration } from "../../../src/core/consensus/types.ts";
+import type { SeededRandom } from "./seeded-random.ts";
 
 export interface HistoryEntry {
   readonly term: number;

@@ -1,5 +1,5 @@
 import { test } from "node:test";
-import { scenario } from "./scenario.js";
+import { scenario } from "./scenario.ts";
 
 test("a read waits until the leader has committed an entry of its term and R voters have confirmed a new round", () =>
   scenario(`

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { quorumProblem } from "../../../src/base/topics/quorum-settings.js";
-import { planChange } from "../../../src/core/consensus/configuration.js";
-import { configurationOf } from "./model-cluster.js";
-import { scenario } from "./scenario.js";
+import { quorumProblem } from "../../../src/base/topics/quorum-settings.ts";
+import { planChange } from "../../../src/core/consensus/configuration.ts";
+import { configurationOf } from "./model-cluster.ts";
+import { scenario } from "./scenario.ts";
 
 test("W and R change through a joint configuration, one change at a time", () =>
   scenario(`

@@ -1,5 +1,5 @@
 import { test } from "node:test";
-import { scenario } from "./scenario.js";
+import { scenario } from "./scenario.ts";
 
 test("an entry commits when W voters have it on disk, and the leader counts like any other voter", () =>
   scenario(`

@@ -10,12 +10,12 @@
  * lists the commands. Their arguments are node numbers, quoted payloads and `name=value` options.
  */
 import assert from "node:assert/strict";
-import { logIndex, replicaId, term } from "../../../src/base/ids.js";
-import { majority } from "../../../src/base/topics/quorum-settings.js";
-import type { CoreOptions } from "../../../src/core/consensus/types.js";
-import { configurationOf, type Envelope, ModelCluster } from "./model-cluster.js";
-import { type Disk, type ModelNode, member } from "./model-node.js";
-import { traceEffect, traceMessage } from "./trace.js";
+import { logIndex, replicaId, term } from "../../../src/base/ids.ts";
+import { majority } from "../../../src/base/topics/quorum-settings.ts";
+import type { CoreOptions } from "../../../src/core/consensus/types.ts";
+import { configurationOf, type Envelope, ModelCluster } from "./model-cluster.ts";
+import { type Disk, type ModelNode, member } from "./model-node.ts";
+import { traceEffect, traceMessage } from "./trace.ts";
 
 /** Election timeouts take their largest value. Nonces come from a large range and must differ. */
 let nonces = 0;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Simulation, type SimulationOptions, type SimulationResult } from "./simulation.js";
+import { Simulation, type SimulationOptions, type SimulationResult } from "./simulation.ts";
 
-/** `SEED=7 RUNS=1 node --test …/simulation.test.js` replays one run. A larger `RUNS` searches further. */
+/** `SEED=7 RUNS=1 node --test …/simulation.test.ts` replays one run. A larger `RUNS` searches further. */
 const FIRST_SEED = Number(process.env["SEED"] ?? 1);
 const RUNS = Number(process.env["RUNS"] ?? 60);
 

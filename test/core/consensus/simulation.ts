@@ -1,12 +1,12 @@
 /** A random run of a model cluster from one seed: faults for a number of steps, then none, until all replicas agree. */
-import { assert } from "../../../src/base/assert.js";
-import { logIndex, replicaId } from "../../../src/base/ids.js";
-import { quorumProblem } from "../../../src/base/topics/quorum-settings.js";
-import type { Configuration, CoreOptions } from "../../../src/core/consensus/types.js";
-import { damage, loseUnsynced, mayLose, needsDoubtingVoter } from "./disk-faults.js";
-import { configurationOf, type Envelope, ModelCluster } from "./model-cluster.js";
-import { type Disk, type ModelNode, member } from "./model-node.js";
-import { SeededRandom } from "./seeded-random.js";
+import { assert } from "../../../src/base/assert.ts";
+import { logIndex, replicaId } from "../../../src/base/ids.ts";
+import { quorumProblem } from "../../../src/base/topics/quorum-settings.ts";
+import type { Configuration, CoreOptions } from "../../../src/core/consensus/types.ts";
+import { damage, loseUnsynced, mayLose, needsDoubtingVoter } from "./disk-faults.ts";
+import { configurationOf, type Envelope, ModelCluster } from "./model-cluster.ts";
+import { type Disk, type ModelNode, member } from "./model-node.ts";
+import { SeededRandom } from "./seeded-random.ts";
 
 export interface SimulationOptions {
   readonly seed: number;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, nodeId, replicaId, term } from "../../../src/base/ids.js";
-import { createCore } from "../../../src/core/consensus/core.js";
-import type { Effect } from "../../../src/core/consensus/types.js";
+import { logIndex, nodeId, replicaId, term } from "../../../src/base/ids.ts";
+import { createCore } from "../../../src/core/consensus/core.ts";
+import type { Effect } from "../../../src/core/consensus/types.ts";
 
 test("a candidate whose disk is slower than an election timeout waits for it and starts no further terms", () => {
   const voters = [{ replicaId: replicaId(1), nodeId: nodeId(1) }];

@@ -1,8 +1,8 @@
 /**
  * Effects and messages as the lines that scenarios expect. Routine ones, such as heartbeats and appends, have no line.
  */
-import { type Configuration, EntryKind, type Member } from "../../../src/core/consensus/types.js";
-import type { ModelEffect, ModelEntry, ModelMessage } from "./model-node.js";
+import { type Configuration, EntryKind, type Member } from "../../../src/core/consensus/types.ts";
+import type { ModelEffect, ModelEntry, ModelMessage } from "./model-node.ts";
 
 const ids = (members: readonly Member[]): string => members.map(({ replicaId }) => replicaId).join(",") || "none";
 

@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { nodeId, replicaSetId } from "../../../src/base/ids.js";
-import { systemClock } from "../../../src/base/system-ports.js";
-import type { GroupChange, GroupInfo } from "../../../src/core/cluster/group-info.js";
-import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.js";
-import { ControllerGroups } from "../../../src/core/links/controller-groups.js";
-import { GrpcFormationPeers } from "../../../src/core/links/grpc-formation-peers.js";
-import { PeerClient } from "../../../src/core/links/peer-client.js";
-import { createPeerHandlers } from "../../../src/core/links/peer-handlers.js";
-import { peerService } from "../../../src/core/links/peer-service.js";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { peerServerOptions } from "../../../src/wire/channel-options.js";
-import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
-import { FakeView } from "../../support/fake-view.js";
-import { refusal } from "../../support/refusals.js";
-import { founding, node, spec } from "../cluster/examples.js";
-import { change, member } from "../cluster/group-examples.js";
-import { listen } from "./peer-harness.js";
+import { nodeId, replicaSetId } from "../../../src/base/ids.ts";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import type { GroupChange, GroupInfo } from "../../../src/core/cluster/group-info.ts";
+import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.ts";
+import { ControllerGroups } from "../../../src/core/links/controller-groups.ts";
+import { GrpcFormationPeers } from "../../../src/core/links/grpc-formation-peers.ts";
+import { PeerClient } from "../../../src/core/links/peer-client.ts";
+import { createPeerHandlers } from "../../../src/core/links/peer-handlers.ts";
+import { peerService } from "../../../src/core/links/peer-service.ts";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { peerServerOptions } from "../../../src/wire/channel-options.ts";
+import { GrpcServer } from "../../../src/wire/server/grpc-server.ts";
+import { FakeView } from "../../support/fake-view.ts";
+import { refusal } from "../../support/refusals.ts";
+import { founding, node, spec } from "../cluster/examples.ts";
+import { change, member } from "../cluster/group-examples.ts";
+import { listen } from "./peer-harness.ts";
 
 /** Broker 1 sends changes to broker 2, the controller, which has a real state of the cluster metadata. */
 async function startPair(context: TestContext) {

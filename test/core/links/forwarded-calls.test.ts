@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type * as grpc from "@grpc/grpc-js";
-import { ownCall } from "../../../src/base/call-context.js";
-import { nodeId } from "../../../src/base/ids.js";
-import { NoAnswerError } from "../../../src/base/no-answer-error.js";
-import { noOpMetrics } from "../../../src/base/ports.js";
-import { systemClock } from "../../../src/base/system-ports.js";
-import { ForwardedCalls } from "../../../src/core/links/forwarded-calls.js";
-import { PeerClient } from "../../../src/core/links/peer-client.js";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { forwardedCaller, isForwarded } from "../../../src/wire/forwarding.js";
-import { createServer } from "../../../src/wire/server/grpc-server.js";
-import { adminService } from "../../../src/wire/services.js";
-import type { RpcServer } from "../../../src/wire/transport.js";
-import { listen } from "./peer-harness.js";
+import { ownCall } from "../../../src/base/call-context.ts";
+import { nodeId } from "../../../src/base/ids.ts";
+import { NoAnswerError } from "../../../src/base/no-answer-error.ts";
+import { noOpMetrics } from "../../../src/base/ports.ts";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import { ForwardedCalls } from "../../../src/core/links/forwarded-calls.ts";
+import { PeerClient } from "../../../src/core/links/peer-client.ts";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { forwardedCaller, isForwarded } from "../../../src/wire/forwarding.ts";
+import { createServer } from "../../../src/wire/server/grpc-server.ts";
+import { adminService } from "../../../src/wire/services.ts";
+import type { RpcServer } from "../../../src/wire/transport.ts";
+import { listen } from "./peer-harness.ts";
 
 const caller = { principal: "Zoë, team 7", address: "10.0.0.7:40123" };
 

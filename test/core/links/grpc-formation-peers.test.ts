@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
-import { nodeId, replicaId } from "../../../src/base/ids.js";
-import { systemClock } from "../../../src/base/system-ports.js";
-import type { ProbeAnswer } from "../../../src/core/cluster/formation/formation-types.js";
-import type { BrokerInfo } from "../../../src/core/cluster/view.js";
-import { GrpcFormationPeers } from "../../../src/core/links/grpc-formation-peers.js";
-import { PeerClient } from "../../../src/core/links/peer-client.js";
-import { createPeerHandlers, type PeerHandlersOptions } from "../../../src/core/links/peer-handlers.js";
-import { peerService } from "../../../src/core/links/peer-service.js";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { peerServerOptions } from "../../../src/wire/channel-options.js";
-import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
-import { listen } from "./peer-harness.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
+import { nodeId, replicaId } from "../../../src/base/ids.ts";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import type { ProbeAnswer } from "../../../src/core/cluster/formation/formation-types.ts";
+import type { BrokerInfo } from "../../../src/core/cluster/view.ts";
+import { GrpcFormationPeers } from "../../../src/core/links/grpc-formation-peers.ts";
+import { PeerClient } from "../../../src/core/links/peer-client.ts";
+import { createPeerHandlers, type PeerHandlersOptions } from "../../../src/core/links/peer-handlers.ts";
+import { peerService } from "../../../src/core/links/peer-service.ts";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { peerServerOptions } from "../../../src/wire/channel-options.ts";
+import { GrpcServer } from "../../../src/wire/server/grpc-server.ts";
+import { listen } from "./peer-harness.ts";
 
 const broker = (id: number): BrokerInfo => ({
   nodeId: nodeId(id),

@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
 import { type TestContext, test } from "node:test";
-import { nodeId } from "../../../src/base/ids.js";
-import { limits } from "../../../src/base/limits.js";
-import { OutgoingStream } from "../../../src/core/links/outgoing-stream.js";
-import { PROTOCOL_VERSION } from "../../../src/core/links/peer-message-codec.js";
-import { peerTimingOf } from "../../../src/core/links/peer-timing.js";
-import { BrokerCredentials } from "../../../src/node/broker-credentials.js";
-import { dialWith } from "../../../src/wire/channel/grpc-channel.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { materialOf, ours } from "../../wire/tls/tls-fixture.js";
+import { nodeId } from "../../../src/base/ids.ts";
+import { limits } from "../../../src/base/limits.ts";
+import { OutgoingStream } from "../../../src/core/links/outgoing-stream.ts";
+import { PROTOCOL_VERSION } from "../../../src/core/links/peer-message-codec.ts";
+import { peerTimingOf } from "../../../src/core/links/peer-timing.ts";
+import { BrokerCredentials } from "../../../src/node/broker-credentials.ts";
+import { dialWith } from "../../../src/wire/channel/grpc-channel.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { materialOf, ours } from "../../wire/tls/tls-fixture.ts";
 
 const timing = peerTimingOf({ heartbeatMs: 100, electionTimeoutMs: 1_000 });
 const hello = {

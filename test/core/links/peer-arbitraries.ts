@@ -1,13 +1,13 @@
 /** Any envelope that a broker may send. */
 
-import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { plainHeader } from "../../../src/base/records/record-batch.js";
-import { encodeConfiguration } from "../../../src/core/replica/configuration-codec.js";
-import type { Configuration, ReplicaEnvelope } from "../../../src/core/replica/replica-ports.js";
-import * as fc from "../../support/fast-check.js";
-import { version1Frame } from "../../support/frames.js";
-import { record } from "../../wire/message-arbitraries.js";
+import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import { plainHeader } from "../../../src/base/records/record-batch.ts";
+import { encodeConfiguration } from "../../../src/core/replica/configuration-codec.ts";
+import type { Configuration, ReplicaEnvelope } from "../../../src/core/replica/replica-ports.ts";
+import * as fc from "../../support/fast-check.ts";
+import { version1Frame } from "../../support/frames.ts";
+import { record } from "../../wire/message-arbitraries.ts";
 
 type Message = ReplicaEnvelope["message"];
 

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type * as grpc from "@grpc/grpc-js";
-import { limits, MIB } from "../../../src/base/limits.js";
-import { PeerClient } from "../../../src/core/links/peer-client.js";
-import { type ProbeResponse, peerService } from "../../../src/core/links/peer-service.js";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { ON_TLS_HANDSHAKE, peerServerOptions } from "../../../src/wire/channel-options.js";
-import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
-import { fetchService, produceService } from "../../../src/wire/services.js";
-import { refusal } from "../../support/refusals.js";
-import { TurnClock } from "../../support/turn-clock.js";
-import { until, WAIT_MS_MAX } from "../../support/until.js";
-import { listen, startProxy } from "./peer-harness.js";
+import { limits, MIB } from "../../../src/base/limits.ts";
+import { PeerClient } from "../../../src/core/links/peer-client.ts";
+import { type ProbeResponse, peerService } from "../../../src/core/links/peer-service.ts";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { ON_TLS_HANDSHAKE, peerServerOptions } from "../../../src/wire/channel-options.ts";
+import { GrpcServer } from "../../../src/wire/server/grpc-server.ts";
+import { fetchService, produceService } from "../../../src/wire/services.ts";
+import { refusal } from "../../support/refusals.ts";
+import { TurnClock } from "../../support/turn-clock.ts";
+import { until, WAIT_MS_MAX } from "../../support/until.ts";
+import { listen, startProxy } from "./peer-harness.ts";
 
 type Answer = grpc.sendUnaryData<Partial<ProbeResponse>>;
 

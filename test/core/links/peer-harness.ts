@@ -1,23 +1,23 @@
 /** Brokers with real links on loopback, and a proxy that can stop all bytes between them. */
 import net from "node:net";
 import * as grpc from "@grpc/grpc-js";
-import { QuireError } from "../../../src/base/errors.js";
-import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
-import { type NodeId, nodeId } from "../../../src/base/ids.js";
-import { systemRandom } from "../../../src/base/system-ports.js";
-import type { Leadership } from "../../../src/core/cluster/view.js";
-import type { Callers } from "../../../src/core/links/callers.js";
-import { createPeerHandlers } from "../../../src/core/links/peer-handlers.js";
-import { type Admission, PeerNetwork } from "../../../src/core/links/peer-network.js";
-import { peerService } from "../../../src/core/links/peer-service.js";
-import { type PeerTiming, peerTimingOf } from "../../../src/core/links/peer-timing.js";
-import type { ReplicaEnvelope } from "../../../src/core/replica/replica-ports.js";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { peerServerOptions } from "../../../src/wire/channel-options.js";
-import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
-import { recordingLogger } from "../../support/recording-logger.js";
-import { TurnClock } from "../../support/turn-clock.js";
-import { until } from "../../support/until.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
+import { type NodeId, nodeId } from "../../../src/base/ids.ts";
+import { systemRandom } from "../../../src/base/system-ports.ts";
+import type { Leadership } from "../../../src/core/cluster/view.ts";
+import type { Callers } from "../../../src/core/links/callers.ts";
+import { createPeerHandlers } from "../../../src/core/links/peer-handlers.ts";
+import { type Admission, PeerNetwork } from "../../../src/core/links/peer-network.ts";
+import { peerService } from "../../../src/core/links/peer-service.ts";
+import { type PeerTiming, peerTimingOf } from "../../../src/core/links/peer-timing.ts";
+import type { ReplicaEnvelope } from "../../../src/core/replica/replica-ports.ts";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { peerServerOptions } from "../../../src/wire/channel-options.ts";
+import { GrpcServer } from "../../../src/wire/server/grpc-server.ts";
+import { recordingLogger } from "../../support/recording-logger.ts";
+import { TurnClock } from "../../support/turn-clock.ts";
+import { until } from "../../support/until.ts";
 
 export { until };
 

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MethodDefinition } from "@grpc/proto-loader";
-import { replicaConditions } from "../../../src/base/cluster/replica-condition.js";
-import { QuireError } from "../../../src/base/errors.js";
-import { logIndex, nodeId, replicaId, replicaSetId, term } from "../../../src/base/ids.js";
-import { limits, MIB } from "../../../src/base/limits.js";
-import { completenessReportCodec } from "../../../src/core/links/completeness-codec.js";
-import type { SnapshotPart } from "../../../src/core/links/envelope-codec.js";
-import { decodePeerMessage, encodePeerMessage, partsOf } from "../../../src/core/links/peer-message-codec.js";
-import { SnapshotAssembler } from "../../../src/core/links/snapshot-assembler.js";
-import type { ReplicaEnvelope } from "../../../src/core/replica/replica-ports.js";
-import { MalformedError } from "../../../src/wire/protobuf/proto-reader.js";
-import * as fc from "../../support/fast-check.js";
-import { loadProto } from "../../support/load-proto.js";
-import { record } from "../../wire/message-arbitraries.js";
-import { appendEnvelope, envelope, snapshotEnvelope } from "./peer-arbitraries.js";
+import { replicaConditions } from "../../../src/base/cluster/replica-condition.ts";
+import { QuireError } from "../../../src/base/errors.ts";
+import { logIndex, nodeId, replicaId, replicaSetId, term } from "../../../src/base/ids.ts";
+import { limits, MIB } from "../../../src/base/limits.ts";
+import { completenessReportCodec } from "../../../src/core/links/completeness-codec.ts";
+import type { SnapshotPart } from "../../../src/core/links/envelope-codec.ts";
+import { decodePeerMessage, encodePeerMessage, partsOf } from "../../../src/core/links/peer-message-codec.ts";
+import { SnapshotAssembler } from "../../../src/core/links/snapshot-assembler.ts";
+import type { ReplicaEnvelope } from "../../../src/core/replica/replica-ports.ts";
+import { MalformedError } from "../../../src/wire/protobuf/proto-reader.ts";
+import * as fc from "../../support/fast-check.ts";
+import { loadProto } from "../../support/load-proto.ts";
+import { record } from "../../wire/message-arbitraries.ts";
+import { appendEnvelope, envelope, snapshotEnvelope } from "./peer-arbitraries.ts";
 
 const definitions = loadProto(["quire/internal/v1/peer.proto"])["quire.internal.v1.PeerService"] as Record<
   string,

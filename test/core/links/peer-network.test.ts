@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
-import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
-import { nodeId, replicaSetId, term } from "../../../src/base/ids.js";
-import { MIB } from "../../../src/base/limits.js";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { appendEnvelope, heartbeatEnvelope, snapshotEnvelope } from "./peer-arbitraries.js";
-import { connect, killAll, quickTiming, startBroker, startProxy, until } from "./peer-harness.js";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
+import { nodeId, replicaSetId, term } from "../../../src/base/ids.ts";
+import { MIB } from "../../../src/base/limits.ts";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { appendEnvelope, heartbeatEnvelope, snapshotEnvelope } from "./peer-arbitraries.ts";
+import { connect, killAll, quickTiming, startBroker, startProxy, until } from "./peer-harness.ts";
 
 afterEach(killAll);
 

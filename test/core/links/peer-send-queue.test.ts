@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { replicaSetId, term } from "../../../src/base/ids.js";
-import { limits, MIB } from "../../../src/base/limits.js";
-import { decodePeerMessage } from "../../../src/core/links/peer-message-codec.js";
-import { PeerSendQueue } from "../../../src/core/links/peer-send-queue.js";
-import { appendEnvelope, heartbeatEnvelope, snapshotEnvelope } from "./peer-arbitraries.js";
+import { replicaSetId, term } from "../../../src/base/ids.ts";
+import { limits, MIB } from "../../../src/base/limits.ts";
+import { decodePeerMessage } from "../../../src/core/links/peer-message-codec.ts";
+import { PeerSendQueue } from "../../../src/core/links/peer-send-queue.ts";
+import { appendEnvelope, heartbeatEnvelope, snapshotEnvelope } from "./peer-arbitraries.ts";
 
 function sendQueue(bytesMax = 8 * MIB) {
   const written: { readonly message: Buffer; readonly taken: () => void }[] = [];

@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { ServerDuplexStream } from "@grpc/grpc-js";
-import { KIB, limits, MIB } from "../../../src/base/limits.js";
-import { noOpMetrics } from "../../../src/base/ports.js";
-import { systemClock } from "../../../src/base/system-ports.js";
-import { PeerStreams } from "../../../src/core/links/peer-streams.js";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { peerServerOptions } from "../../../src/wire/channel-options.js";
-import type { BidiMethod } from "../../../src/wire/method.js";
-import { bindServer, createServer } from "../../../src/wire/server/grpc-server.js";
-import { brokerAt, FakeView } from "../../support/fake-view.js";
+import { KIB, limits, MIB } from "../../../src/base/limits.ts";
+import { noOpMetrics } from "../../../src/base/ports.ts";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import { PeerStreams } from "../../../src/core/links/peer-streams.ts";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { peerServerOptions } from "../../../src/wire/channel-options.ts";
+import type { BidiMethod } from "../../../src/wire/method.ts";
+import { bindServer, createServer } from "../../../src/wire/server/grpc-server.ts";
+import { brokerAt, FakeView } from "../../support/fake-view.ts";
 
 const same = (bytes: unknown): Buffer => bytes as Buffer;
 const codecs = { requestSerialize: same, requestDeserialize: same, responseSerialize: same, responseDeserialize: same };

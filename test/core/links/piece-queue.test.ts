@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { limits, MIB } from "../../../src/base/limits.js";
+import { limits, MIB } from "../../../src/base/limits.ts";
 import {
   decodePeerMessage,
   type EnvelopePart,
   encodePeerMessage,
   type Piece,
   partsOf,
-} from "../../../src/core/links/peer-message-codec.js";
-import { PieceAssembler } from "../../../src/core/links/piece-assembler.js";
-import { PieceQueue } from "../../../src/core/links/piece-queue.js";
-import { MalformedError } from "../../../src/wire/protobuf/proto-reader.js";
-import { appendEnvelope } from "./peer-arbitraries.js";
+} from "../../../src/core/links/peer-message-codec.ts";
+import { PieceAssembler } from "../../../src/core/links/piece-assembler.ts";
+import { PieceQueue } from "../../../src/core/links/piece-queue.ts";
+import { MalformedError } from "../../../src/wire/protobuf/proto-reader.ts";
+import { appendEnvelope } from "./peer-arbitraries.ts";
 
 const item = partsOf(appendEnvelope(3 * MIB, 1))[0] as EnvelopePart;
 

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
 import * as grpc from "@grpc/grpc-js";
-import { systemClock } from "../../../src/base/system-ports.js";
-import { Callers } from "../../../src/core/links/callers.js";
-import { encodePeerMessage, type Hello, PROTOCOL_VERSION } from "../../../src/core/links/peer-message-codec.js";
-import { peerService } from "../../../src/core/links/peer-service.js";
-import { openBidi } from "../../../src/wire/call.js";
-import { peerServerOptions } from "../../../src/wire/channel-options.js";
-import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
-import { fromGrpcError } from "../../../src/wire/status.js";
-import { CLUSTER, connect, killAll, listen, quickTiming, startBroker, until } from "./peer-harness.js";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import { Callers } from "../../../src/core/links/callers.ts";
+import { encodePeerMessage, type Hello, PROTOCOL_VERSION } from "../../../src/core/links/peer-message-codec.ts";
+import { peerService } from "../../../src/core/links/peer-service.ts";
+import { openBidi } from "../../../src/wire/call.ts";
+import { peerServerOptions } from "../../../src/wire/channel-options.ts";
+import { GrpcServer } from "../../../src/wire/server/grpc-server.ts";
+import { fromGrpcError } from "../../../src/wire/status.ts";
+import { CLUSTER, connect, killAll, listen, quickTiming, startBroker, until } from "./peer-harness.ts";
 
 afterEach(killAll);
 

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import { StoreFull } from "../../../src/base/store-failures.js";
-import { locateBucket } from "../../../src/core/object-store/locate-bucket.js";
-import { S3Store } from "../../../src/core/object-store/s3-store.js";
-import type { HttpRequest } from "../../../src/core/object-store/send-http.js";
-import { BROKER_USE, NoAnswer } from "../../../src/core/object-store/store-use.js";
-import { digestHeader } from "../../../src/core/object-store/upload-checksums.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { until } from "../../support/until.js";
-import { bucketAt, localService, PATIENT_USE, type Respond } from "./local-service.js";
+import { StoreFull } from "../../../src/base/store-failures.ts";
+import { locateBucket } from "../../../src/core/object-store/locate-bucket.ts";
+import { S3Store } from "../../../src/core/object-store/s3-store.ts";
+import type { HttpRequest } from "../../../src/core/object-store/send-http.ts";
+import { BROKER_USE, NoAnswer } from "../../../src/core/object-store/store-use.ts";
+import { digestHeader } from "../../../src/core/object-store/upload-checksums.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { until } from "../../support/until.ts";
+import { bucketAt, localService, PATIENT_USE, type Respond } from "./local-service.ts";
 
 const RANGE = { from: 2, to: 6 };
 const answer =

@@ -5,12 +5,12 @@ import { Socket } from "node:net";
 import os from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { openStore } from "../../../src/cli/backup/open-store.js";
-import { credentialsOf, RefreshedCredentials } from "../../../src/core/object-store/credentials.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { until } from "../../support/until.js";
-import { withoutCloud } from "../../support/without-cloud.js";
-import { KEY_VARIABLES, localService, type Respond } from "./local-service.js";
+import { openStore } from "../../../src/cli/backup/open-store.ts";
+import { credentialsOf, RefreshedCredentials } from "../../../src/core/object-store/credentials.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { until } from "../../support/until.ts";
+import { withoutCloud } from "../../support/without-cloud.ts";
+import { KEY_VARIABLES, localService, type Respond } from "./local-service.ts";
 
 const MINUTE_MS = 60_000;
 

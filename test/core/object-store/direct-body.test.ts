@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
-import { DirectBody } from "../../../src/core/object-store/direct-body.js";
-import { sendHttp } from "../../../src/core/object-store/send-http.js";
-import { until } from "../../support/until.js";
-import { localService } from "./local-service.js";
+import { DirectBody } from "../../../src/core/object-store/direct-body.ts";
+import { sendHttp } from "../../../src/core/object-store/send-http.ts";
+import { until } from "../../support/until.ts";
+import { localService } from "./local-service.ts";
 
 /** Delivers an answer in reads of this size, like a socket. Returns the bytes for the parser, and the body. */
 function deliver(answer: string, readBytes: number): [string, string | undefined] {

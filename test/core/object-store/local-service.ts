@@ -2,9 +2,9 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";
-import { credentialsOf } from "../../../src/core/object-store/credentials.js";
-import { type S3Options, S3Store } from "../../../src/core/object-store/s3-store.js";
-import { BACKUP_USE, BROKER_USE } from "../../../src/core/object-store/store-use.js";
+import { credentialsOf } from "../../../src/core/object-store/credentials.ts";
+import { type S3Options, S3Store } from "../../../src/core/object-store/s3-store.ts";
+import { BACKUP_USE, BROKER_USE } from "../../../src/core/object-store/store-use.ts";
 
 export type Respond = (response: ServerResponse, request: IncomingMessage, body: Buffer) => unknown;
 

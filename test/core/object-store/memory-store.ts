@@ -1,4 +1,4 @@
-import { type ByteRange, byKey, type Store, type StoredFile } from "../../../src/core/object-store/store.js";
+import { type ByteRange, byKey, type Store, type StoredFile } from "../../../src/core/object-store/store.ts";
 
 export class MemoryStore implements Store {
   readonly name = "memory";

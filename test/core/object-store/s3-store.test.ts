@@ -1,10 +1,10 @@
 /** A bucket whose service is a function, so that no name is resolved and no connection is made. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Addressing, bucketUrl } from "../../../src/core/object-store/bucket-url.js";
-import { credentialsOf } from "../../../src/core/object-store/credentials.js";
-import { S3Store } from "../../../src/core/object-store/s3-store.js";
-import { BACKUP_USE } from "../../../src/core/object-store/store-use.js";
+import { type Addressing, bucketUrl } from "../../../src/core/object-store/bucket-url.ts";
+import { credentialsOf } from "../../../src/core/object-store/credentials.ts";
+import { S3Store } from "../../../src/core/object-store/s3-store.ts";
+import { BACKUP_USE } from "../../../src/core/object-store/store-use.ts";
 
 type Answer = () => Response;
 

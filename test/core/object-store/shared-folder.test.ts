@@ -3,9 +3,9 @@ import fs from "node:fs";
 import os from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { SharedFolder } from "../../../src/core/object-store/shared-folder.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { until } from "../../support/until.js";
+import { SharedFolder } from "../../../src/core/object-store/shared-folder.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { until } from "../../support/until.ts";
 
 const CONTENT = Buffer.from("content");
 

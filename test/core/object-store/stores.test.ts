@@ -3,10 +3,10 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { after, test } from "node:test";
-import { openStore } from "../../../src/cli/backup/open-store.js";
-import type { Store } from "../../../src/core/object-store/store.js";
-import { S3Server, withoutS3Server } from "../../support/s3-server.js";
-import { MemoryStore } from "./memory-store.js";
+import { openStore } from "../../../src/cli/backup/open-store.ts";
+import type { Store } from "../../../src/core/object-store/store.ts";
+import { S3Server, withoutS3Server } from "../../support/s3-server.ts";
+import { MemoryStore } from "./memory-store.ts";
 
 const folder = fs.mkdtempSync(path.join(os.tmpdir(), "quire-store-"));
 after(() => fs.rmSync(folder, { recursive: true }));

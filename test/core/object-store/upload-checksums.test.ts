@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
-import { MIB } from "../../../src/base/limits.js";
-import { StoreFull } from "../../../src/base/store-failures.js";
-import { S3Store } from "../../../src/core/object-store/s3-store.js";
-import type { HttpRequest } from "../../../src/core/object-store/send-http.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { bucketAt, PATIENT_USE } from "./local-service.js";
+import { MIB } from "../../../src/base/limits.ts";
+import { StoreFull } from "../../../src/base/store-failures.ts";
+import { S3Store } from "../../../src/core/object-store/s3-store.ts";
+import type { HttpRequest } from "../../../src/core/object-store/send-http.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { bucketAt, PATIENT_USE } from "./local-service.ts";
 
 const CONTENT = Buffer.alloc(MIB, "content");
 const CRC = Buffer.from(crc32(CONTENT).toString(16).padStart(8, "0"), "hex").toString("base64");

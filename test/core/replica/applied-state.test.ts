@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Slots } from "../../../src/base/algorithms/slots.js";
-import { logIndex, offset, term } from "../../../src/base/ids.js";
-import { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
-import { AppliedState } from "../../../src/core/replica/applied-state.js";
-import { installedModules } from "../../../src/installed/state.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
-import { frames } from "../../support/frames.js";
-import { MemoryStore } from "../../support/memory-store.js";
-import { wallTime } from "../../support/wall-time.js";
-import { MemoryLog } from "../storage/memory-log.js";
-import { SET } from "./replica-cluster.js";
+import { Slots } from "../../../src/base/algorithms/slots.ts";
+import { logIndex, offset, term } from "../../../src/base/ids.ts";
+import { PartitionState } from "../../../src/core/broker/partition/partition-state.ts";
+import { AppliedState } from "../../../src/core/replica/applied-state.ts";
+import { installedModules } from "../../../src/installed/state.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
+import { frames } from "../../support/frames.ts";
+import { MemoryStore } from "../../support/memory-store.ts";
+import { wallTime } from "../../support/wall-time.ts";
+import { MemoryLog } from "../storage/memory-log.ts";
+import { SET } from "./replica-cluster.ts";
 
 test("a snapshot that ends before the applied records is refused, and the records stay", async () => {
   const clock = new FakeClock();

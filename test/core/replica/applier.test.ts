@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Slots } from "../../../src/base/algorithms/slots.js";
-import { QuireError } from "../../../src/base/errors.js";
-import { type LogIndex, logIndex, offset } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { Applier } from "../../../src/core/replica/applier.js";
-import type { Frame } from "../../../src/core/storage/log.js";
-import { settle } from "../../support/fake-clock.js";
-import { frames } from "../../support/frames.js";
+import { Slots } from "../../../src/base/algorithms/slots.ts";
+import { QuireError } from "../../../src/base/errors.ts";
+import { type LogIndex, logIndex, offset } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import { Applier } from "../../../src/core/replica/applier.ts";
+import type { Frame } from "../../../src/core/storage/log.ts";
+import { settle } from "../../support/fake-clock.ts";
+import { frames } from "../../support/frames.ts";
 
 const configuration = { voters: [], learners: [], w: 1, r: 1 };
 

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { indexPlus, nodeId, replicaId } from "../../../src/base/ids.js";
-import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import type { LogSettings } from "../../../src/core/storage/log.js";
-import { SegmentedLogs } from "../../../src/core/storage/segmented-logs.js";
-import { SEGMENT_HEADER_BYTES } from "../../../src/core/storage/segments/segment.js";
-import { SeededRandom } from "../consensus/seeded-random.js";
-import { type Broker, FaultyCluster, folderOf, SET, turn } from "./faulty-cluster.js";
-import { batchOf } from "./replica-cluster.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { indexPlus, nodeId, replicaId } from "../../../src/base/ids.ts";
+import type { LocalReplica } from "../../../src/core/replica/replica.ts";
+import type { LogSettings } from "../../../src/core/storage/log.ts";
+import { SegmentedLogs } from "../../../src/core/storage/segmented-logs.ts";
+import { SEGMENT_HEADER_BYTES } from "../../../src/core/storage/segments/segment.ts";
+import { SeededRandom } from "../consensus/seeded-random.ts";
+import { type Broker, FaultyCluster, folderOf, SET, turn } from "./faulty-cluster.ts";
+import { batchOf } from "./replica-cluster.ts";
 
 const RECORDS = 12;
 const LOG = { segmentBytes: 1_000, segmentAgeMs: 0, flush: "batch", flushIntervalMs: 1 } as const;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { indexPlus, type NodeId, nodeId } from "../../../src/base/ids.js";
-import { timing } from "../../../src/base/limits.js";
-import type { Frame } from "../../../src/base/records/frame.js";
-import { frameBytes, writeFrame } from "../../../src/base/records/frame-codec.js";
-import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import { batchOf, proposeTo, ReplicaCluster } from "./replica-cluster.js";
+import { indexPlus, type NodeId, nodeId } from "../../../src/base/ids.ts";
+import { timing } from "../../../src/base/limits.ts";
+import type { Frame } from "../../../src/base/records/frame.ts";
+import { frameBytes, writeFrame } from "../../../src/base/records/frame-codec.ts";
+import type { LocalReplica } from "../../../src/core/replica/replica.ts";
+import { batchOf, proposeTo, ReplicaCluster } from "./replica-cluster.ts";
 
 async function clusterAt(
   featureLevelOf: (broker: NodeId) => number,

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MIB } from "../../../src/base/limits.js";
-import { FillPace } from "../../../src/core/replica/fill-pace.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { immediateLane } from "../../support/immediate-lane.js";
+import { MIB } from "../../../src/base/limits.ts";
+import { FillPace } from "../../../src/core/replica/fill-pace.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
 
 const STEP_MS = 5;
 const DISK_MIB_PER_SECOND = 400;

@@ -3,11 +3,11 @@
  * record.
  */
 import assert from "node:assert/strict";
-import { indexPlus } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import type { CutPolicy } from "../../../src/core/replica/snapshot-plan.js";
-import { type FaultyCluster, SET, turn } from "./faulty-cluster.js";
+import { indexPlus } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import type { LocalReplica } from "../../../src/core/replica/replica.ts";
+import type { CutPolicy } from "../../../src/core/replica/snapshot-plan.ts";
+import { type FaultyCluster, SET, turn } from "./faulty-cluster.ts";
 
 /** More turns of the event loop than any write takes. */
 const DISK_TURNS_MAX = 100;

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { replicaSetId } from "../../../src/base/ids.js";
-import { timing } from "../../../src/base/limits.js";
-import { settle } from "../../support/fake-clock.js";
-import { ReplicaCluster } from "./replica-cluster.js";
+import { replicaSetId } from "../../../src/base/ids.ts";
+import { timing } from "../../../src/base/limits.ts";
+import { settle } from "../../support/fake-clock.ts";
+import { ReplicaCluster } from "./replica-cluster.ts";
 
 async function passTime(cluster: ReplicaCluster, ticks: number): Promise<void> {
   for (let tick = 0; tick < ticks; tick++) {

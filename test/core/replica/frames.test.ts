@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
-import { logIndex, nodeId, offset, replicaId, term } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import type { Configuration, Entry } from "../../../src/core/consensus/types.js";
-import { decodeConfiguration, encodeConfiguration } from "../../../src/core/replica/configuration-codec.js";
-import { entryOf, type FrameOptions, framesOf } from "../../../src/core/replica/frames.js";
-import type { Payload } from "../../../src/core/replica/replica-ports.js";
-import { frames } from "../../support/frames.js";
-import { batchOf } from "./replica-cluster.js";
+import { logIndex, nodeId, offset, replicaId, term } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import type { Configuration, Entry } from "../../../src/core/consensus/types.ts";
+import { decodeConfiguration, encodeConfiguration } from "../../../src/core/replica/configuration-codec.ts";
+import { entryOf, type FrameOptions, framesOf } from "../../../src/core/replica/frames.ts";
+import type { Payload } from "../../../src/core/replica/replica-ports.ts";
+import { frames } from "../../support/frames.ts";
+import { batchOf } from "./replica-cluster.ts";
 
 const member = (id: number): Configuration["voters"][number] => ({ replicaId: replicaId(id), nodeId: nodeId(id + 10) });
 const joint: Configuration = {

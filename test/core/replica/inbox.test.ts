@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId, replicaId, replicaSetId, term } from "../../../src/base/ids.js";
-import { Scheduler } from "../../../src/base/scheduler/scheduler.js";
-import { Inbox } from "../../../src/core/replica/inbox.js";
-import { PACE_LIMITS } from "../../../src/core/replica/pace-limits.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
+import { nodeId, replicaId, replicaSetId, term } from "../../../src/base/ids.ts";
+import { Scheduler } from "../../../src/base/scheduler/scheduler.ts";
+import { Inbox } from "../../../src/core/replica/inbox.ts";
+import { PACE_LIMITS } from "../../../src/core/replica/pace-limits.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
 
 const URGENT = 9;
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { replicaSetId, term } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/core/replica/replica-ports.js";
-import { FakeReplica } from "../../support/fake-replica.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { replicaSetId, term } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/core/replica/replica-ports.ts";
+import { FakeReplica } from "../../support/fake-replica.ts";
 
 class Timers {
   closings = 0;

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId, type ReplicaSetId, replicaId, replicaSetId } from "../../../src/base/ids.js";
-import { timing } from "../../../src/base/limits.js";
-import type { ReplicaEnvelope } from "../../../src/core/replica/replica-ports.js";
-import { batchOf, proposeTo, ReplicaCluster } from "./replica-cluster.js";
+import { nodeId, type ReplicaSetId, replicaId, replicaSetId } from "../../../src/base/ids.ts";
+import { timing } from "../../../src/base/limits.ts";
+import type { ReplicaEnvelope } from "../../../src/core/replica/replica-ports.ts";
+import { batchOf, proposeTo, ReplicaCluster } from "./replica-cluster.ts";
 
 /** Three brokers with many sleeping replica sets, all led by broker 1. */
 class Fixture {

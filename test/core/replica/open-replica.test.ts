@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset, replicaId, term } from "../../../src/base/ids.js";
-import { installingKey } from "../../../src/core/replica/snapshots.js";
-import { SeededRandom } from "../consensus/seeded-random.js";
-import { type Broker, FaultyCluster, SET, turn } from "./faulty-cluster.js";
+import { logIndex, offset, replicaId, term } from "../../../src/base/ids.ts";
+import { installingKey } from "../../../src/core/replica/snapshots.ts";
+import { SeededRandom } from "../consensus/seeded-random.ts";
+import { type Broker, FaultyCluster, SET, turn } from "./faulty-cluster.ts";
 
 /** Starts the broker. Returns where its log begins, and whether an unfinished installation is still marked. */
 async function open(cluster: FaultyCluster, broker: Broker): Promise<{ logStart: number; marked: boolean }> {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { logIndex, nodeId, term } from "../../../src/base/ids.js";
-import { PendingRequests } from "../../../src/core/replica/pending-requests.js";
-import { notLeader, proposalRefused } from "../../../src/core/replica/replica-errors.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { logIndex, nodeId, term } from "../../../src/base/ids.ts";
+import { PendingRequests } from "../../../src/core/replica/pending-requests.ts";
+import { notLeader, proposalRefused } from "../../../src/core/replica/replica-errors.ts";
 
 test("a confirmed read waits until its read point is applied, and is answered once", async () => {
   const pending = new PendingRequests();

@@ -1,12 +1,12 @@
 /**
  * Chooses the seeds for `random-run.ts`, and checks that the runs tested enough.
  *
- * `TEST_SEED=17 node --test dist/test/core/replica/random-faults.slow.test.js` repeats one seed with each kind of
+ * `TEST_SEED=17 node --test test/core/replica/random-faults.slow.test.ts` repeats one seed with each kind of
  * `flush`; `TEST_SEEDS=500` runs 500 seeds with `batch`, and the first quarter of them with `interval` too.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RandomRun, type Totals } from "./random-run.js";
+import { RandomRun, type Totals } from "./random-run.ts";
 
 const { TEST_SEED: only, TEST_SEEDS: count = "24" } = process.env;
 const seeds = only === undefined ? Array.from({ length: Number(count) }, (_, at) => at + 1) : [Number(only)];

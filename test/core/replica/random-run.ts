@@ -9,19 +9,19 @@
  * limit.
  */
 
-import { nodeId, offset, replicaId } from "../../../src/base/ids.js";
-import { timing } from "../../../src/base/limits.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { quorumProblem } from "../../../src/base/topics/quorum-settings.js";
-import type { Flush } from "../../../src/base/topics/tolerance.js";
-import { encodeTrimEntry } from "../../../src/core/broker/formats/trim-entry.js";
-import type { Member } from "../../../src/core/consensus/types.js";
-import type { CutPolicy } from "../../../src/core/replica/snapshot-plan.js";
-import { nothing } from "../../support/journal-disk.js";
-import { SeededRandom } from "../consensus/seeded-random.js";
-import { type Broker, FaultyCluster, folderOf, SET, turn } from "./faulty-cluster.js";
-import { FinalCheck } from "./final-check.js";
-import { batchOf } from "./replica-cluster.js";
+import { nodeId, offset, replicaId } from "../../../src/base/ids.ts";
+import { timing } from "../../../src/base/limits.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import { quorumProblem } from "../../../src/base/topics/quorum-settings.ts";
+import type { Flush } from "../../../src/base/topics/tolerance.ts";
+import { encodeTrimEntry } from "../../../src/core/broker/formats/trim-entry.ts";
+import type { Member } from "../../../src/core/consensus/types.ts";
+import type { CutPolicy } from "../../../src/core/replica/snapshot-plan.ts";
+import { nothing } from "../../support/journal-disk.ts";
+import { SeededRandom } from "../consensus/seeded-random.ts";
+import { type Broker, FaultyCluster, folderOf, SET, turn } from "./faulty-cluster.ts";
+import { FinalCheck } from "./final-check.ts";
+import { batchOf } from "./replica-cluster.ts";
 
 /**
  * The first nodes are voters from the beginning. With five voters, two may have an entry that the next leader has never

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId } from "../../../src/base/ids.js";
-import { ReplicationDelays } from "../../../src/core/replica/replication-delays.js";
-import { BrokerMetrics } from "../../../src/server/observe/broker-metrics.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import { nodeId } from "../../../src/base/ids.ts";
+import { ReplicationDelays } from "../../../src/core/replica/replication-delays.ts";
+import { BrokerMetrics } from "../../../src/server/observe/broker-metrics.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 test("the replication delay of a removed broker is no longer exported, until its node id joins again", async () => {
   const clock = new FakeClock();

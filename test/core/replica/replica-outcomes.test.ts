@@ -1,17 +1,17 @@
 /** Every proposal and read gets exactly one answer, and a true one, whatever happens to its replica. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { assert as assertInvariant } from "../../../src/base/assert.js";
-import { QuireError } from "../../../src/base/errors.js";
-import { nodeId, offset } from "../../../src/base/ids.js";
-import { timing } from "../../../src/base/limits.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { encodeTrimEntry } from "../../../src/core/broker/formats/trim-entry.js";
-import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import type { Committed } from "../../../src/core/replica/replica-ports.js";
-import { settle } from "../../support/fake-clock.js";
-import { MemoryStore } from "../../support/memory-store.js";
-import { batchOf, proposeTo, ReplicaCluster } from "./replica-cluster.js";
+import { assert as assertInvariant } from "../../../src/base/assert.ts";
+import { QuireError } from "../../../src/base/errors.ts";
+import { nodeId, offset } from "../../../src/base/ids.ts";
+import { timing } from "../../../src/base/limits.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import { encodeTrimEntry } from "../../../src/core/broker/formats/trim-entry.ts";
+import type { LocalReplica } from "../../../src/core/replica/replica.ts";
+import type { Committed } from "../../../src/core/replica/replica-ports.ts";
+import { settle } from "../../support/fake-clock.ts";
+import { MemoryStore } from "../../support/memory-store.ts";
+import { batchOf, proposeTo, ReplicaCluster } from "./replica-cluster.ts";
 
 async function clusterOfThree(): Promise<{ cluster: ReplicaCluster; leader: LocalReplica }> {
   const cluster = new ReplicaCluster(3, { w: 2, r: 2 });

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { nodeId, offset, replicaId } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { encodeTrimEntry } from "../../../src/core/broker/formats/trim-entry.js";
-import type { Committed, ReplicaEnvelope } from "../../../src/core/replica/replica-ports.js";
-import { batchOf, proposeTo, ReplicaCluster, SET, visible } from "./replica-cluster.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { nodeId, offset, replicaId } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import { encodeTrimEntry } from "../../../src/core/broker/formats/trim-entry.ts";
+import type { Committed, ReplicaEnvelope } from "../../../src/core/replica/replica-ports.ts";
+import { batchOf, proposeTo, ReplicaCluster, SET, visible } from "./replica-cluster.ts";
 
 async function clusterOf(nodes: number, quorum: { w: number; r: number }): Promise<ReplicaCluster> {
   const cluster = new ReplicaCluster(nodes, quorum);

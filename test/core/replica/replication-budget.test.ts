@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId } from "../../../src/base/ids.js";
-import { Inflight, ReplicationBudget } from "../../../src/core/replica/replication-budget.js";
-import * as fc from "../../support/fast-check.js";
+import { nodeId } from "../../../src/base/ids.ts";
+import { Inflight, ReplicationBudget } from "../../../src/core/replica/replication-budget.ts";
+import * as fc from "../../support/fast-check.ts";
 
 const [near, far] = [nodeId(1), nodeId(2)];
 

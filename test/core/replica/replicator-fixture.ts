@@ -1,14 +1,14 @@
-import { QuireError } from "../../../src/base/errors.js";
-import { type LogIndex, logIndex, nodeId, replicaId, term } from "../../../src/base/ids.js";
-import type { Effect, Event, LogPosition, Message } from "../../../src/core/consensus/types.js";
-import type { Payload } from "../../../src/core/replica/replica-ports.js";
-import { ReplicationBudget } from "../../../src/core/replica/replication-budget.js";
-import { ReplicationDelays } from "../../../src/core/replica/replication-delays.js";
-import { Replicator } from "../../../src/core/replica/replicator.js";
-import type { Frame } from "../../../src/core/storage/log.js";
-import type { Snapshot } from "../../../src/core/storage/replica-store.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { MemoryMetrics } from "../../support/memory-metrics.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { type LogIndex, logIndex, nodeId, replicaId, term } from "../../../src/base/ids.ts";
+import type { Effect, Event, LogPosition, Message } from "../../../src/core/consensus/types.ts";
+import type { Payload } from "../../../src/core/replica/replica-ports.ts";
+import { ReplicationBudget } from "../../../src/core/replica/replication-budget.ts";
+import { ReplicationDelays } from "../../../src/core/replica/replication-delays.ts";
+import { Replicator } from "../../../src/core/replica/replicator.ts";
+import type { Frame } from "../../../src/core/storage/log.ts";
+import type { Snapshot } from "../../../src/core/storage/replica-store.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { MemoryMetrics } from "../../support/memory-metrics.ts";
 
 export const to = { replicaId: replicaId(2), nodeId: nodeId(2) };
 export const at = (index: number, inTerm = 1): LogPosition => ({ index: logIndex(index), term: term(inTerm) });

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { logIndex, term } from "../../../src/base/ids.js";
-import { MIB } from "../../../src/base/limits.js";
-import { FillPace } from "../../../src/core/replica/fill-pace.js";
-import { EntryKind } from "../../../src/core/replica/replica-ports.js";
-import { ReplicationBudget } from "../../../src/core/replica/replication-budget.js";
-import type { Frame } from "../../../src/core/storage/log.js";
-import type { Snapshot } from "../../../src/core/storage/replica-store.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
-import { frames } from "../../support/frames.js";
-import { immediateLane } from "../../support/immediate-lane.js";
-import { at, Fixture, replicateFrom, to } from "./replicator-fixture.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { logIndex, term } from "../../../src/base/ids.ts";
+import { MIB } from "../../../src/base/limits.ts";
+import { FillPace } from "../../../src/core/replica/fill-pace.ts";
+import { EntryKind } from "../../../src/core/replica/replica-ports.ts";
+import { ReplicationBudget } from "../../../src/core/replica/replication-budget.ts";
+import type { Frame } from "../../../src/core/storage/log.ts";
+import type { Snapshot } from "../../../src/core/storage/replica-store.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
+import { frames } from "../../support/frames.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
+import { at, Fixture, replicateFrom, to } from "./replicator-fixture.ts";
 
 test("entries that the log has dropped, though the core does not know it yet, are not read", () => {
   const fixture = new Fixture();

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId, replicaId, replicaSetId } from "../../../src/base/ids.js";
-import { KIB, timing } from "../../../src/base/limits.js";
-import { noOpMetrics, silentLogger } from "../../../src/base/ports.js";
-import { Scheduler } from "../../../src/base/scheduler/scheduler.js";
-import { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
-import { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
-import type { Log } from "../../../src/core/storage/log.js";
-import { installedModules } from "../../../src/installed/state.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
-import { MemoryStore } from "../../support/memory-store.js";
-import { wallTime } from "../../support/wall-time.js";
-import { MemoryLog } from "../storage/memory-log.js";
+import { nodeId, replicaId, replicaSetId } from "../../../src/base/ids.ts";
+import { KIB, timing } from "../../../src/base/limits.ts";
+import { noOpMetrics, silentLogger } from "../../../src/base/ports.ts";
+import { Scheduler } from "../../../src/base/scheduler/scheduler.ts";
+import { PartitionState } from "../../../src/core/broker/partition/partition-state.ts";
+import { LocalReplicaManager } from "../../../src/core/replica/replica-manager.ts";
+import type { Log } from "../../../src/core/storage/log.ts";
+import { installedModules } from "../../../src/installed/state.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
+import { MemoryStore } from "../../support/memory-store.ts";
+import { wallTime } from "../../support/wall-time.ts";
+import { MemoryLog } from "../storage/memory-log.ts";
 
 test("a leader serves only after it has applied an entry of its own term, because before that its high watermark may be too low", async () => {
   const clock = new FakeClock();

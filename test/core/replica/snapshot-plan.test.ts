@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type LogIndex, logIndex, offset, term } from "../../../src/base/ids.js";
-import { MIB } from "../../../src/base/limits.js";
+import { type LogIndex, logIndex, offset, term } from "../../../src/base/ids.ts";
+import { MIB } from "../../../src/base/limits.ts";
 import {
   type CutPolicy,
   type PlannedLog,
   SnapshotPlan,
   usableSnapshots,
-} from "../../../src/core/replica/snapshot-plan.js";
-import type { SegmentInfo } from "../../../src/core/storage/log.js";
-import type { Snapshot } from "../../../src/core/storage/replica-store.js";
+} from "../../../src/core/replica/snapshot-plan.ts";
+import type { SegmentInfo } from "../../../src/core/storage/log.ts";
+import type { Snapshot } from "../../../src/core/storage/replica-store.ts";
 
 /** A log of term 1: where it starts and ends, how far it is synced, and where its whole segments end. */
 function logOf({

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type LogIndex, logIndex, offset, replicaId, replicaSetId, term } from "../../../src/base/ids.js";
-import type { CutPolicy } from "../../../src/core/replica/snapshot-plan.js";
-import { Snapshots } from "../../../src/core/replica/snapshots.js";
-import type { Snapshot } from "../../../src/core/storage/replica-store.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
-import { frames } from "../../support/frames.js";
-import { MemoryStore } from "../../support/memory-store.js";
-import { wallTime } from "../../support/wall-time.js";
-import { MemoryLog } from "../storage/memory-log.js";
+import { type LogIndex, logIndex, offset, replicaId, replicaSetId, term } from "../../../src/base/ids.ts";
+import type { CutPolicy } from "../../../src/core/replica/snapshot-plan.ts";
+import { Snapshots } from "../../../src/core/replica/snapshots.ts";
+import type { Snapshot } from "../../../src/core/storage/replica-store.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
+import { frames } from "../../support/frames.ts";
+import { MemoryStore } from "../../support/memory-store.ts";
+import { wallTime } from "../../support/wall-time.ts";
+import { MemoryLog } from "../storage/memory-log.ts";
 
 const SET = replicaSetId(1);
 const configuration = { voters: [], learners: [], w: 1, r: 1 };

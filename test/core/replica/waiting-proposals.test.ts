@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { logIndex, offset, term } from "../../../src/base/ids.js";
-import { unknownOutcome } from "../../../src/core/replica/replica-errors.js";
-import type { Committed, Placed } from "../../../src/core/replica/replica-ports.js";
-import { ORPHAN_TICKS, WaitingProposals } from "../../../src/core/replica/waiting-proposals.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { logIndex, offset, term } from "../../../src/base/ids.ts";
+import { unknownOutcome } from "../../../src/core/replica/replica-errors.ts";
+import type { Committed, Placed } from "../../../src/core/replica/replica-ports.ts";
+import { ORPHAN_TICKS, WaitingProposals } from "../../../src/core/replica/waiting-proposals.ts";
 
 const at = (index: number, inTerm = 1): Placed => ({
   index: logIndex(index),

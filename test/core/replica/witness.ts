@@ -5,12 +5,12 @@
 
 import assert from "node:assert/strict";
 import { crc32 } from "node:zlib";
-import type { LogIndex, Offset } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
-import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import type { Committed, Frame } from "../../../src/core/replica/replica-ports.js";
-import { installedModules } from "../../../src/installed/state.js";
+import type { LogIndex, Offset } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import { PartitionState } from "../../../src/core/broker/partition/partition-state.ts";
+import type { LocalReplica } from "../../../src/core/replica/replica.ts";
+import type { Committed, Frame } from "../../../src/core/replica/replica-ports.ts";
+import { installedModules } from "../../../src/installed/state.ts";
 
 export class Witness {
   /** The texts of acknowledged records, by offset. */

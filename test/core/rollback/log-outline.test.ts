@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { firstLostOffset, outlineOf } from "../../../src/core/rollback/log-outline.js";
+import { firstLostOffset, outlineOf } from "../../../src/core/rollback/log-outline.ts";
 
 type OutlinedLog = Parameters<typeof outlineOf>[0];
 

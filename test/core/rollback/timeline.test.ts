@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decodeGreeting, encodeGreeting } from "../../../src/core/rollback/greeting.js";
-import { areRivals, findFork, isAhead } from "../../../src/core/rollback/timeline.js";
+import { decodeGreeting, encodeGreeting } from "../../../src/core/rollback/greeting.ts";
+import { areRivals, findFork, isAhead } from "../../../src/core/rollback/timeline.ts";
 
 /** Each run is given as its id and the count at its start. */
 const timeline = (count: number, ...runs: [id: number, from: number][]) => ({

@@ -5,16 +5,16 @@ import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { nodeId } from "../../../src/base/ids.js";
-import { silentLogger } from "../../../src/base/ports.js";
-import { systemRandom } from "../../../src/base/system-ports.js";
-import { encodeCheckedJson } from "../../../src/core/storage/checked-json.js";
-import { type DataFolder, openDataFolder } from "../../../src/core/storage/data-folder.js";
-import { openLevelStore } from "../../../src/core/storage/database/level-store.js";
-import { nodeFiles } from "../../../src/core/storage/disk/node-files.js";
-import { makeLastingPath } from "../../../src/core/storage/files.js";
-import { FaultyFiles } from "../../support/faulty-files.js";
-import { MemoryStore } from "../../support/memory-store.js";
+import { nodeId } from "../../../src/base/ids.ts";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { systemRandom } from "../../../src/base/system-ports.ts";
+import { encodeCheckedJson } from "../../../src/core/storage/checked-json.ts";
+import { type DataFolder, openDataFolder } from "../../../src/core/storage/data-folder.ts";
+import { openLevelStore } from "../../../src/core/storage/database/level-store.ts";
+import { nodeFiles } from "../../../src/core/storage/disk/node-files.ts";
+import { makeLastingPath } from "../../../src/core/storage/files.ts";
+import { FaultyFiles } from "../../support/faulty-files.ts";
+import { MemoryStore } from "../../support/memory-store.ts";
 
 const folder = await mkdtemp(join(tmpdir(), "quire-data-"));
 after(() => rm(folder, { recursive: true }));
@@ -153,7 +153,7 @@ const HOLDER = `
 `;
 
 async function holder(path: string): Promise<ChildProcess> {
-  const module = (name: string): string => new URL(`../../../src/core/storage/${name}.js`, import.meta.url).href;
+  const module = (name: string): string => new URL(`../../../src/core/storage/${name}.ts`, import.meta.url).href;
   const child = spawn(
     process.execPath,
     [

@@ -1,16 +1,16 @@
 /** A data folder gets format 2 before it contains anything that commit 3cdeabf would take for damage, and keeps it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId } from "../../../src/base/ids.js";
-import { silentLogger } from "../../../src/base/ports.js";
-import { encodeCheckedJson } from "../../../src/core/storage/checked-json.js";
-import { type DataFolder, openDataFolder } from "../../../src/core/storage/data-folder.js";
-import { readIdentity, readIdentityCopy } from "../../../src/core/storage/identity.js";
-import { FaultyFiles } from "../../support/faulty-files.js";
-import { frames, makerOf } from "../../support/frames.js";
-import { entriesOf, turnsUntil } from "../../support/journal-disk.js";
-import { MemoryStore } from "../../support/memory-store.js";
-import { openTestLog } from "../../support/storage-log.js";
+import { nodeId } from "../../../src/base/ids.ts";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { encodeCheckedJson } from "../../../src/core/storage/checked-json.ts";
+import { type DataFolder, openDataFolder } from "../../../src/core/storage/data-folder.ts";
+import { readIdentity, readIdentityCopy } from "../../../src/core/storage/identity.ts";
+import { FaultyFiles } from "../../support/faulty-files.ts";
+import { frames, makerOf } from "../../support/frames.ts";
+import { entriesOf, turnsUntil } from "../../support/journal-disk.ts";
+import { MemoryStore } from "../../support/memory-store.ts";
+import { openTestLog } from "../../support/storage-log.ts";
 
 const FOLDER = "/data";
 const NODE = nodeId(1);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DiskSpace } from "../../../src/core/storage/disk-space.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
-import { FaultyFiles } from "../../support/faulty-files.js";
+import { DiskSpace } from "../../../src/core/storage/disk-space.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
+import { FaultyFiles } from "../../support/faulty-files.ts";
 
 interface Fixture {
   readonly space: DiskSpace;

@@ -3,12 +3,12 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset, term } from "../../../src/base/ids.js";
-import type { Frame } from "../../../src/base/records/frame.js";
-import { frameBytes } from "../../../src/base/records/frame-codec.js";
-import type { LogPosition } from "../../../src/core/consensus/types.js";
-import type { Log, LogCallbacks, LogSettings } from "../../../src/core/storage/log.js";
-import { type FrameVersions, makerOf } from "../../support/frames.js";
+import { logIndex, offset, term } from "../../../src/base/ids.ts";
+import type { Frame } from "../../../src/base/records/frame.ts";
+import { frameBytes } from "../../../src/base/records/frame-codec.ts";
+import type { LogPosition } from "../../../src/core/consensus/types.ts";
+import type { Log, LogCallbacks, LogSettings } from "../../../src/core/storage/log.ts";
+import { type FrameVersions, makerOf } from "../../support/frames.ts";
 
 export const contractSettings: LogSettings = {
   segmentBytes: 2_000,

@@ -1,8 +1,8 @@
 import { after } from "node:test";
-import { systemClock } from "../../../src/base/system-ports.js";
-import { wallTime } from "../../support/wall-time.js";
-import { logContract } from "./log-contract.js";
-import { MemoryLog } from "./memory-log.js";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import { wallTime } from "../../support/wall-time.ts";
+import { logContract } from "./log-contract.ts";
+import { MemoryLog } from "./memory-log.ts";
 
 const logs: MemoryLog[] = [];
 after(() => Promise.all(logs.map((log) => log.close())));

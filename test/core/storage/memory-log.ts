@@ -1,11 +1,11 @@
-import { assert } from "../../../src/base/assert.js";
-import { QuireError } from "../../../src/base/errors.js";
-import { type LogIndex, logIndex, type Offset, offset, type Term, term } from "../../../src/base/ids.js";
-import type { Clock, ClusterTime, Moment } from "../../../src/base/ports.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { endOffsetOf, type Frame } from "../../../src/base/records/frame.js";
-import { frameBytes } from "../../../src/base/records/frame-codec.js";
-import type { Doubt, LogPosition, TermRun } from "../../../src/core/consensus/types.js";
+import { assert } from "../../../src/base/assert.ts";
+import { QuireError } from "../../../src/base/errors.ts";
+import { type LogIndex, logIndex, type Offset, offset, type Term, term } from "../../../src/base/ids.ts";
+import type { Clock, ClusterTime, Moment } from "../../../src/base/ports.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import { endOffsetOf, type Frame } from "../../../src/base/records/frame.ts";
+import { frameBytes } from "../../../src/base/records/frame-codec.ts";
+import type { Doubt, LogPosition, TermRun } from "../../../src/core/consensus/types.ts";
 import {
   dropped,
   type Log,
@@ -13,9 +13,9 @@ import {
   type LogSettings,
   type ReadDetail,
   type SegmentInfo,
-} from "../../../src/core/storage/log.js";
-import { LogState } from "../../../src/core/storage/segments/log-state.js";
-import { SEGMENT_HEADER_BYTES } from "../../../src/core/storage/segments/segment.js";
+} from "../../../src/core/storage/log.ts";
+import { LogState } from "../../../src/core/storage/segments/log-state.ts";
+import { SEGMENT_HEADER_BYTES } from "../../../src/core/storage/segments/segment.ts";
 
 interface MemoryLogOptions {
   readonly clock: Clock;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { OpenFile } from "../../../src/core/storage/files.js";
-import { NoteFile } from "../../../src/core/storage/note-file.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
+import type { OpenFile } from "../../../src/core/storage/files.ts";
+import { NoteFile } from "../../../src/core/storage/note-file.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
 
 test("calls share a sync that has not begun, and never one that has", async () => {
   const syncs: ((error: null) => void)[] = [];

@@ -1,17 +1,17 @@
 /** The cost of opening a log, and of an idle one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, replicaId, replicaSetId, term } from "../../../src/base/ids.js";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import { noOpMetrics } from "../../../src/base/ports.js";
-import { systemClock } from "../../../src/base/system-ports.js";
-import type { HardState } from "../../../src/core/consensus/types.js";
-import { SegmentedLogs } from "../../../src/core/storage/segmented-logs.js";
-import { FaultyFiles } from "../../support/faulty-files.js";
-import { frame, frames } from "../../support/frames.js";
-import { MemoryStore } from "../../support/memory-store.js";
-import { openTestLog } from "../../support/storage-log.js";
-import { wallTime } from "../../support/wall-time.js";
+import { logIndex, replicaId, replicaSetId, term } from "../../../src/base/ids.ts";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import { noOpMetrics } from "../../../src/base/ports.ts";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import type { HardState } from "../../../src/core/consensus/types.ts";
+import { SegmentedLogs } from "../../../src/core/storage/segmented-logs.ts";
+import { FaultyFiles } from "../../support/faulty-files.ts";
+import { frame, frames } from "../../support/frames.ts";
+import { MemoryStore } from "../../support/memory-store.ts";
+import { openTestLog } from "../../support/storage-log.ts";
+import { wallTime } from "../../support/wall-time.ts";
 
 const segmentBytes = 4 * MIB;
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MIB } from "../../../src/base/limits.js";
-import { writeFully } from "../../../src/core/storage/files.js";
-import { removeInSteps } from "../../../src/core/storage/remove-in-steps.js";
-import { FaultyFiles } from "../../support/faulty-files.js";
+import { MIB } from "../../../src/base/limits.ts";
+import { writeFully } from "../../../src/core/storage/files.ts";
+import { removeInSteps } from "../../../src/core/storage/remove-in-steps.ts";
+import { FaultyFiles } from "../../support/faulty-files.ts";
 
 const PATH = "/data/old";
 

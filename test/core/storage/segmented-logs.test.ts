@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { term } from "../../../src/base/ids.js";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import { noOpMetrics } from "../../../src/base/ports.js";
-import type { Log } from "../../../src/core/storage/log.js";
-import type { ReplicaRecord } from "../../../src/core/storage/replica-store.js";
-import { SegmentedLogs } from "../../../src/core/storage/segmented-logs.js";
-import { frames } from "../../support/frames.js";
-import { entriesOf, JOURNAL_FOLDER, JournalDisk, turnsUntil } from "../../support/journal-disk.js";
-import { wallTime } from "../../support/wall-time.js";
+import { term } from "../../../src/base/ids.ts";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import { noOpMetrics } from "../../../src/base/ports.ts";
+import type { Log } from "../../../src/core/storage/log.ts";
+import type { ReplicaRecord } from "../../../src/core/storage/replica-store.ts";
+import { SegmentedLogs } from "../../../src/core/storage/segmented-logs.ts";
+import { frames } from "../../support/frames.ts";
+import { entriesOf, JOURNAL_FOLDER, JournalDisk, turnsUntil } from "../../support/journal-disk.ts";
+import { wallTime } from "../../support/wall-time.ts";
 
 const settings = { segmentBytes: MIB, segmentAgeMs: 0, flush: "batch", flushIntervalMs: 1 } as const;
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { alertRules, assertFiring, type ExpectedAlert } from "../alert-scenario.js";
+import { alertRules, assertFiring, type ExpectedAlert } from "../alert-scenario.ts";
 import {
   always,
   DESERTED,
@@ -13,13 +13,13 @@ import {
   queueOnAll,
   type Series,
   unreachable,
-} from "../time-series.js";
-import { diskCases } from "./disk-cases.js";
-import { linkCases } from "./link-cases.js";
-import { rebuildCases } from "./rebuild-cases.js";
-import { storeCases } from "./store-cases.js";
-import { verificationCases } from "./verification-cases.js";
-import "./false-alarms.js";
+} from "../time-series.ts";
+import { diskCases } from "./disk-cases.ts";
+import { linkCases } from "./link-cases.ts";
+import { rebuildCases } from "./rebuild-cases.ts";
+import { storeCases } from "./store-cases.ts";
+import { verificationCases } from "./verification-cases.ts";
+import "./false-alarms.ts";
 
 interface Case {
   readonly claim: string;

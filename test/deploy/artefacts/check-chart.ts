@@ -8,14 +8,14 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { after, before, test } from "node:test";
 import { connect, type Quire } from "quiremq";
-import { ControlPlane } from "./control-plane.js";
-import { fakeCertManager } from "./fake-cert-manager.js";
-import { startLedger } from "./ledger.js";
-import { Network } from "./network.js";
-import { Nodes } from "./nodes.js";
-import { prepared } from "./prepared.js";
-import type { PodContext } from "./running-pod.js";
-import { attempt, eventually, run } from "./tools.js";
+import { ControlPlane } from "./control-plane.ts";
+import { fakeCertManager } from "./fake-cert-manager.ts";
+import { startLedger } from "./ledger.ts";
+import { Network } from "./network.ts";
+import { Nodes } from "./nodes.ts";
+import { prepared } from "./prepared.ts";
+import type { PodContext } from "./running-pod.ts";
+import { attempt, eventually, run } from "./tools.ts";
 
 const BROKERS = ["quire.quire.svc.cluster.local:9701"];
 const MIB = 1024 * 1024;
@@ -64,7 +64,7 @@ before(async () => {
   mkdirSync(join(folder, "bin"));
   writeFileSync(
     join(folder, "bin/quire"),
-    `#!/bin/sh\nexec "${process.execPath}" "${resolve("dist/src/cli/quire.js")}" "$@"\n`,
+    `#!/bin/sh\nexec "${process.execPath}" "${resolve("dist/package/quire.js")}" "$@"\n`,
     { mode: 0o755 },
   );
   symlinkSync(resolve("deploy"), join(folder, "deploy"));

@@ -8,11 +8,11 @@ import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
 import { connect } from "quiremq";
 import { parse } from "yaml";
-import { Container, createDisk, createVolume, type Mount } from "./container.js";
-import { startLedger } from "./ledger.js";
-import { type Host, Network } from "./network.js";
-import { prepared } from "./prepared.js";
-import { eventually, lacks, pathOf, run } from "./tools.js";
+import { Container, createDisk, createVolume, type Mount } from "./container.ts";
+import { startLedger } from "./ledger.ts";
+import { type Host, Network } from "./network.ts";
+import { prepared } from "./prepared.ts";
+import { eventually, lacks, pathOf, run } from "./tools.ts";
 
 interface Service {
   readonly command: readonly string[] | null;

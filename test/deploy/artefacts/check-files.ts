@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse, parseAllDocuments } from "yaml";
-import { prepared } from "./prepared.js";
-import { attempt, lacks, run } from "./tools.js";
+import { prepared } from "./prepared.ts";
+import { attempt, lacks, run } from "./tools.ts";
 
 const CHART = "deploy/helm/quire";
 const IMAGE = "--set=image.repository=registry.example/quire";

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { runQuire } from "../../support/run-quire.js";
-import { Container, type ContainerOptions, createVolume } from "./container.js";
-import { Network } from "./network.js";
-import { prepared } from "./prepared.js";
-import { eventually, run } from "./tools.js";
+import { runQuire } from "../../support/run-quire.ts";
+import { Container, type ContainerOptions, createVolume } from "./container.ts";
+import { Network } from "./network.ts";
+import { prepared } from "./prepared.ts";
+import { eventually, run } from "./tools.ts";
 
 const { folder, image } = prepared();
 const network = await Network.create(folder);

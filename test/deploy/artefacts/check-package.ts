@@ -18,9 +18,9 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { createDisk } from "./container.js";
-import { prepared } from "./prepared.js";
-import { attempt, eventually, lacks, run } from "./tools.js";
+import { createDisk } from "./container.ts";
+import { prepared } from "./prepared.ts";
+import { attempt, eventually, lacks, run } from "./tools.ts";
 
 const { folder, deb } = prepared();
 const root = await createRoot();

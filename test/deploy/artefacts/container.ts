@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { appendFileSync, chmodSync, chownSync, existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Readable } from "node:stream";
-import type { Image } from "./image.js";
-import type { Host, Network } from "./network.js";
-import { attempt, type Result, run } from "./tools.js";
+import type { Image } from "./image.ts";
+import type { Host, Network } from "./network.ts";
+import { attempt, type Result, run } from "./tools.ts";
 
 export interface Mount {
   readonly source: string;

@@ -6,9 +6,9 @@ import type { IncomingMessage } from "node:http";
 import { request } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { createDisk } from "./container.js";
-import { OWN_ADDRESS } from "./network.js";
-import { eventually } from "./tools.js";
+import { createDisk } from "./container.ts";
+import { OWN_ADDRESS } from "./network.ts";
+import { eventually } from "./tools.ts";
 
 export const API_PORT = 6443;
 const SERVER = `https://${OWN_ADDRESS}:${API_PORT}`;

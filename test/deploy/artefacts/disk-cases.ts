@@ -1,5 +1,5 @@
 /** The alerts about sick disks. */
-import { from } from "../time-series.js";
+import { from } from "../time-series.ts";
 
 export const diskCases = [
   {

@@ -1,7 +1,7 @@
-import { createAuthority, createKey, type Holder, issueCertificate } from "../../../src/cli/certs/certificate.js";
-import { BROKER_URI_PREFIX } from "../../../src/wire/tls/certificate-names.js";
-import type { ControlPlane } from "./control-plane.js";
-import { run } from "./tools.js";
+import { createAuthority, createKey, type Holder, issueCertificate } from "../../../src/cli/certs/certificate.ts";
+import { BROKER_URI_PREFIX } from "../../../src/wire/tls/certificate-names.ts";
+import type { ControlPlane } from "./control-plane.ts";
+import { run } from "./tools.ts";
 
 interface Certificate {
   readonly spec: {

@@ -1,6 +1,6 @@
 /** The part of `check-alerts.ts` in which no alert may fire. */
 import { test } from "node:test";
-import { assertFiring, assertHaveFired, type ExpectedAlert } from "../alert-scenario.js";
+import { assertFiring, assertHaveFired, type ExpectedAlert } from "../alert-scenario.ts";
 import {
   always,
   between,
@@ -12,7 +12,7 @@ import {
   type Series,
   unreachable,
   type Values,
-} from "../time-series.js";
+} from "../time-series.ts";
 
 const BROKERS = ["b1", "b2", "b3"];
 /** The same values for all brokers. */

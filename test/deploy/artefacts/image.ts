@@ -16,7 +16,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { pathOf, run } from "./tools.js";
+import { pathOf, run } from "./tools.ts";
 
 export interface Image {
   readonly root: string;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Quire } from "../../../src/client/index.js";
-import { eventually } from "./tools.js";
+import type { Quire } from "../../../src/client/index.ts";
+import { eventually } from "./tools.ts";
 
 const PARTITIONS = 6;
 

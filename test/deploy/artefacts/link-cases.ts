@@ -1,5 +1,5 @@
 /** The cases of `check-alerts.ts` about links between brokers. */
-import { from } from "../time-series.js";
+import { from } from "../time-series.ts";
 
 export const linkCases = [
   {

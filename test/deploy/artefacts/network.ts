@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { attempt, run } from "./tools.js";
+import { attempt, run } from "./tools.ts";
 
 /** The address of this process. */
 export const OWN_ADDRESS = "10.78.0.254";

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createDisk } from "./container.js";
-import type { Claim, EndpointSlice, Pod } from "./kubernetes-objects.js";
-import { type PodContext, RunningPod } from "./running-pod.js";
+import { createDisk } from "./container.ts";
+import type { Claim, EndpointSlice, Pod } from "./kubernetes-objects.ts";
+import { type PodContext, RunningPod } from "./running-pod.ts";
 
 const ZONE_LABEL = "topology.kubernetes.io/zone";
 

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { API_PORT, type ControlPlane } from "./control-plane.js";
-import type { Claim, ContainerSpec, Pod, Projection, Service, Volume } from "./kubernetes-objects.js";
-import { OWN_ADDRESS } from "./network.js";
+import { API_PORT, type ControlPlane } from "./control-plane.ts";
+import type { Claim, ContainerSpec, Pod, Projection, Service, Volume } from "./kubernetes-objects.ts";
+import { OWN_ADDRESS } from "./network.ts";
 
 type Variables = Record<string, string>;
 

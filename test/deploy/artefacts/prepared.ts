@@ -1,4 +1,4 @@
-import type { Image } from "./image.js";
+import type { Image } from "./image.ts";
 
 /** What run-deploy.ts has made for a check, which runs in namespaces without a way to any registry. */
 export interface Prepared {

@@ -1,5 +1,5 @@
 /** The cases of `check-alerts.ts` for rebuilds. */
-import { always } from "../time-series.js";
+import { always } from "../time-series.ts";
 
 export const rebuildCases = [
   {

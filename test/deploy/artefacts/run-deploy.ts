@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
-import { buildImage, type Image, imitateImage } from "./image.js";
-import { attempt, lacks, run } from "./tools.js";
+import { buildImage, type Image, imitateImage } from "./image.ts";
+import { attempt, lacks, run } from "./tools.ts";
 
 const NAMESPACES = ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
 /** The programs without which a part is skipped. The first part skips its checks one by one. */
@@ -92,7 +92,7 @@ async function check(part: Part): Promise<boolean> {
     : part === "package"
       ? { deb: await makeDeb() }
       : { image: await makeImage() };
-  const file = fileURLToPath(new URL(`check-${part}.js`, import.meta.url));
+  const file = fileURLToPath(new URL(`check-${part}.ts`, import.meta.url));
   const [program = "", ...rest] = [
     ...(needsNamespaces(part) ? NAMESPACES : []),
     process.execPath,

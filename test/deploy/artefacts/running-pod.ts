@@ -3,12 +3,12 @@ import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Container } from "./container.js";
-import type { ControlPlane } from "./control-plane.js";
-import type { Image } from "./image.js";
-import type { ContainerSpec, Pod, Probe } from "./kubernetes-objects.js";
-import type { Host, Network } from "./network.js";
-import { environmentOf, expand, syncVolume } from "./pod-inputs.js";
+import { Container } from "./container.ts";
+import type { ControlPlane } from "./control-plane.ts";
+import type { Image } from "./image.ts";
+import type { ContainerSpec, Pod, Probe } from "./kubernetes-objects.ts";
+import type { Host, Network } from "./network.ts";
+import { environmentOf, expand, syncVolume } from "./pod-inputs.ts";
 
 export interface PodContext {
   readonly api: ControlPlane;

@@ -1,5 +1,5 @@
 /** The cases of `check-alerts.ts` for tiered storage. */
-import { from } from "../time-series.js";
+import { from } from "../time-series.ts";
 
 export const storeCases = [
   {

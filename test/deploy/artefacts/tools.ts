@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { WAIT_MS_MAX } from "../../support/until.js";
+import { WAIT_MS_MAX } from "../../support/until.ts";
 
 export interface Result {
   readonly code: number | string;

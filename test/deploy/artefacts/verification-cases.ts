@@ -1,5 +1,5 @@
 /** The causes of the alerts about the verification of stored data. */
-import { from } from "../time-series.js";
+import { from } from "../time-series.ts";
 
 const labels = { instance: "b2" };
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type ConsumerAction, type ConsumerFault, checkDeliveries } from "./check-deliveries.js";
+import { type ConsumerAction, type ConsumerFault, checkDeliveries } from "./check-deliveries.ts";
 
 const acknowledged = [0, 1, 2].map((offset) => ({ partition: 0, offset, value: `r${offset}` }));
 const processed = (consumer: string, atMs: number, offset: number, value = `r${offset}`): ConsumerAction => ({

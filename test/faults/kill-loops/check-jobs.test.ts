@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { leaseId } from "../../../src/core/broker/queues/state/lease-id.js";
-import { checkJobs, type GroupRun, type WorkerAction } from "./check-jobs.js";
+import { leaseId } from "../../../src/core/broker/queues/state/lease-id.ts";
+import { checkJobs, type GroupRun, type WorkerAction } from "./check-jobs.ts";
 
 /** Each call is `OFFSET ATTEMPT TERM KIND…`, and begins when the one before it has ended. All jobs have one key. */
 function check(calls: readonly string[], change: Partial<GroupRun> = {}) {

@@ -3,9 +3,9 @@
  * has counted.
  */
 
-import type { JobVerdict, QueueDescription } from "../../../src/client/index.js";
-import { termOfLease } from "../../../src/core/broker/queues/state/lease-id.js";
-import type { PlacedRecord } from "./check-deliveries.js";
+import type { JobVerdict, QueueDescription } from "../../../src/client/index.ts";
+import { termOfLease } from "../../../src/core/broker/queues/state/lease-id.ts";
+import type { PlacedRecord } from "./check-deliveries.ts";
 
 const FAILURES_MAX = 3;
 const retries = { attempts: FAILURES_MAX, delayMsMin: 50, delayMsMax: 500, lostLeases: 1_000 };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkKeyOrder, type LedgerEntry } from "./check-key-order.js";
+import { checkKeyOrder, type LedgerEntry } from "./check-key-order.ts";
 
 /** Two keys with three records and one. `a1` is the second record of the first key. */
 const check = (received: string) =>

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkTransfers, type TransferAction } from "./check-transfers.js";
+import { checkTransfers, type TransferAction } from "./check-transfers.ts";
 
 /** Each posting is `TRANSFER AMOUNT`, and is read 10 ms after the one before it. The outcomes are by transfer. */
 function check(

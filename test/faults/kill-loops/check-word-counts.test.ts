@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkWordCounts } from "./check-word-counts.js";
+import { checkWordCounts } from "./check-word-counts.ts";
 
 const LINES = ["0 to be to", "1 be"];
 

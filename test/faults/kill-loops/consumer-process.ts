@@ -1,8 +1,8 @@
 import path from "node:path";
-import type { ConsumerAction } from "./check-deliveries.js";
-import { MemberProcess } from "./member-process.js";
+import type { ConsumerAction } from "./check-deliveries.ts";
+import { MemberProcess } from "./member-process.ts";
 
-const PROGRAM = path.join(import.meta.dirname, "consumer-program.js");
+const PROGRAM = path.join(import.meta.dirname, "consumer-program.ts");
 
 export interface ConsumerProcessOptions {
   /** The name of the consumer in its actions. */

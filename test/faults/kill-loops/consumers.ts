@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, text } from "quiremq";
-import type { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.js";
-import { type ConsumerAction, checkDeliveries, type DeliveryResult } from "./check-deliveries.js";
-import { ConsumerProcess } from "./consumer-process.js";
-import { FaultLoop, SESSION_MS } from "./fault-loop.js";
-import { type KillLoopOptions, list, type PrintFigure } from "./kill-loop.js";
-import { nowMs } from "./member-process.js";
-import { NumberedProducer } from "./numbered-producer.js";
+import type { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.ts";
+import { type ConsumerAction, checkDeliveries, type DeliveryResult } from "./check-deliveries.ts";
+import { ConsumerProcess } from "./consumer-process.ts";
+import { FaultLoop, SESSION_MS } from "./fault-loop.ts";
+import { type KillLoopOptions, list, type PrintFigure } from "./kill-loop.ts";
+import { nowMs } from "./member-process.ts";
+import { NumberedProducer } from "./numbered-producer.ts";
 
 const TOPIC = "consumer-faults";
 const GROUP = "consumer-faults";

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { untilClusterComplete } from "../../../src/cli/status/until-complete.js";
-import type { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.js";
-import type { ConsumerFault } from "./check-deliveries.js";
-import { type MemberProcess, nowMs } from "./member-process.js";
+import { untilClusterComplete } from "../../../src/cli/status/until-complete.ts";
+import type { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.ts";
+import type { ConsumerFault } from "./check-deliveries.ts";
+import { type MemberProcess, nowMs } from "./member-process.ts";
 
 export interface FaultLoopOptions<Action> {
   readonly cluster: LocalCluster;

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { untilClusterComplete } from "../../../src/cli/status/until-complete.js";
-import { connect, type Quire, QuireError, type Topic } from "../../../src/client/index.js";
-import type { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.js";
-import { checkKeyOrder, type KeyOrder, type LedgerEntry } from "./check-key-order.js";
-import type { KillLoopOptions } from "./kill-loop.js";
-import { nowMs } from "./member-process.js";
+import { untilClusterComplete } from "../../../src/cli/status/until-complete.ts";
+import { connect, type Quire, QuireError, type Topic } from "../../../src/client/index.ts";
+import type { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.ts";
+import { checkKeyOrder, type KeyOrder, type LedgerEntry } from "./check-key-order.ts";
+import type { KillLoopOptions } from "./kill-loop.ts";
+import { nowMs } from "./member-process.ts";
 
 const KEYS = 1_000;
 const RECORDS_PER_SEND = 20;

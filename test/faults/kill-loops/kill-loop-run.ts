@@ -4,14 +4,14 @@
  */
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import { withSecuredCluster } from "../../support/with-secured-cluster.js";
-import { KILL_LOOPS, type RunOptions } from "../run-options.js";
-import { killConsumers } from "./consumers.js";
-import { killDuringGrowth } from "./growth.js";
-import type { KillLoop, PrintFigure } from "./kill-loop.js";
-import { killWorkers } from "./queues.js";
-import { killTransferClients } from "./transfers.js";
-import { killWordCounter } from "./word-count.js";
+import { withSecuredCluster } from "../../support/with-secured-cluster.ts";
+import { KILL_LOOPS, type RunOptions } from "../run-options.ts";
+import { killConsumers } from "./consumers.ts";
+import { killDuringGrowth } from "./growth.ts";
+import type { KillLoop, PrintFigure } from "./kill-loop.ts";
+import { killWorkers } from "./queues.ts";
+import { killTransferClients } from "./transfers.ts";
+import { killWordCounter } from "./word-count.ts";
 
 const LOOPS: Readonly<Record<(typeof KILL_LOOPS)[number], KillLoop>> = {
   "kill loop of consumers": killConsumers,

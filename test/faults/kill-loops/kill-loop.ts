@@ -1,7 +1,7 @@
 /** What all kill loops get and return. */
 
-import type { Quire } from "../../../src/client/index.js";
-import type { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.js";
+import type { Quire } from "../../../src/client/index.ts";
+import type { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.ts";
 
 export type PrintFigure = (what: string, figure: string) => void;
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Topic } from "../../../src/client/index.js";
-import type { PlacedRecord } from "./check-deliveries.js";
-import { nowMs } from "./member-process.js";
+import type { Topic } from "../../../src/client/index.ts";
+import type { PlacedRecord } from "./check-deliveries.ts";
+import { nowMs } from "./member-process.ts";
 
 const RECORDS_PER_SEND = 5;
 const RECORDS_IN_FLIGHT_MAX = 1_000;

@@ -1,15 +1,15 @@
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type Queue, type QueueDescription, type Quire, text } from "quiremq";
-import { DEAD_LETTER_HEADER } from "../../../src/base/queues/dead-letter-headers.js";
-import type { PlacedRecord } from "./check-deliveries.js";
-import { checkJobs, JOB_GROUPS, type WorkerAction } from "./check-jobs.js";
-import { FaultLoop, SESSION_MS } from "./fault-loop.js";
-import { type KillLoopOptions, list } from "./kill-loop.js";
-import { MemberProcess, nowMs } from "./member-process.js";
-import { NumberedProducer } from "./numbered-producer.js";
+import { DEAD_LETTER_HEADER } from "../../../src/base/queues/dead-letter-headers.ts";
+import type { PlacedRecord } from "./check-deliveries.ts";
+import { checkJobs, JOB_GROUPS, type WorkerAction } from "./check-jobs.ts";
+import { FaultLoop, SESSION_MS } from "./fault-loop.ts";
+import { type KillLoopOptions, list } from "./kill-loop.ts";
+import { MemberProcess, nowMs } from "./member-process.ts";
+import { NumberedProducer } from "./numbered-producer.ts";
 
-const PROGRAM = path.join(import.meta.dirname, "worker-program.js");
+const PROGRAM = path.join(import.meta.dirname, "worker-program.ts");
 const TOPIC = "queue-faults";
 const PARTITIONS = 6;
 /** Short, so that dead letters and waiting jobs are carried forward. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Quire, ReadOptions, Topic } from "../../../src/client/index.js";
-import { nowMs } from "./member-process.js";
+import type { Quire, ReadOptions, Topic } from "../../../src/client/index.ts";
+import { nowMs } from "./member-process.ts";
 
 const SETTLE_TIMEOUT_MS = 60_000;
 

@@ -7,7 +7,7 @@ import { randomInt } from "node:crypto";
 import { writeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, QuireError, text } from "quiremq";
-import type { TransferAction } from "./check-transfers.js";
+import type { TransferAction } from "./check-transfers.ts";
 
 const CONCURRENCY = 3;
 const PAUSE_MS_MAX = 40;

@@ -1,17 +1,17 @@
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { text } from "quiremq";
-import { median } from "../../../src/tools/bench/statistics.js";
-import type { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.js";
-import { checkTransfers, type Posting, type TransferAction, type TransferResult } from "./check-transfers.js";
-import { FaultLoop } from "./fault-loop.js";
-import { inMs, type KillLoopOptions, list, type PrintFigure } from "./kill-loop.js";
-import { MemberProcess, nowMs } from "./member-process.js";
-import { settledValues } from "./settled-values.js";
+import { median } from "../../../src/tools/bench/statistics.ts";
+import type { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.ts";
+import { checkTransfers, type Posting, type TransferAction, type TransferResult } from "./check-transfers.ts";
+import { FaultLoop } from "./fault-loop.ts";
+import { inMs, type KillLoopOptions, list, type PrintFigure } from "./kill-loop.ts";
+import { MemberProcess, nowMs } from "./member-process.ts";
+import { settledValues } from "./settled-values.ts";
 
 const TOPIC = "accounts";
 const PARTITIONS = 20;
-const PROGRAM = path.join(import.meta.dirname, "transfer-program.js");
+const PROGRAM = path.join(import.meta.dirname, "transfer-program.ts");
 const LAST_RECORDS_TIMEOUT_MS = 30_000;
 
 /**

@@ -5,7 +5,7 @@
 import { writeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, text } from "quiremq";
-import { countsOf } from "./check-word-counts.js";
+import { countsOf } from "./check-word-counts.ts";
 
 const [brokers = "", linesName = "", countsName = ""] = process.argv.slice(2);
 const stop = new AbortController();

@@ -6,8 +6,8 @@
 import { writeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type Job, text } from "quiremq";
-import { JOB_GROUPS, throwsFor, type WorkerAction } from "./check-jobs.js";
-import { nowMs } from "./member-process.js";
+import { JOB_GROUPS, throwsFor, type WorkerAction } from "./check-jobs.ts";
+import { nowMs } from "./member-process.ts";
 
 const [brokers = "", name = "", leaseMs = ""] = process.argv.slice(2);
 

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import kafkajs, { type EachBatchPayload } from "kafkajs";
-import type { Task } from "../pipeline.js";
+import type { Task } from "../pipeline.ts";
 
 const [command, json = ""] = process.argv.slice(2);
 const { brokers, topic, output = "", group: groupId = "", key = "", compressions = [] } = JSON.parse(json) as Task;

@@ -1,13 +1,13 @@
 /** The connections of one sequence to one cluster. */
 import assert from "node:assert/strict";
-import { QuireError } from "../../../src/base/errors.js";
-import { ErrorCode } from "../../../src/protocols/kafka/protocol/error-codes.js";
-import { KafkaConnection } from "../../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
-import { saslLogin } from "../../../src/protocols/kafka/tools/wire-client/sasl-login.js";
-import { ALL_CODECS } from "../../protocols/kafka/protocol/generated/all-codecs.js";
-import { until } from "../../support/until.js";
-import { type KafkaAddresses, passwordOf } from "../start-kafka.js";
-import type { Target } from "./step.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { ErrorCode } from "../../../src/protocols/kafka/protocol/error-codes.ts";
+import { KafkaConnection } from "../../../src/protocols/kafka/tools/wire-client/kafka-connection.ts";
+import { saslLogin } from "../../../src/protocols/kafka/tools/wire-client/sasl-login.ts";
+import { ALL_CODECS } from "../../protocols/kafka/protocol/generated/all-codecs.ts";
+import { until } from "../../support/until.ts";
+import { type KafkaAddresses, passwordOf } from "../start-kafka.ts";
+import type { Target } from "./step.ts";
 
 export const NODE_IDS = [1, 2, 3];
 export const CODECS = new Map(ALL_CODECS.map(({ client }) => [client.name, client]));

@@ -1,10 +1,10 @@
 /**
  * Replaces in an answer what a broker is free to choose: ids, brokers, times, texts of errors and the order of sets.
  */
-import { ZERO_UUID } from "../../../src/protocols/kafka/protocol/empty-values.js";
-import { type FetchedPartition, fetchedRecords, shownBytes } from "./fetched-records.js";
-import { BASE_MS } from "./requests.js";
-import { OWN } from "./step.js";
+import { ZERO_UUID } from "../../../src/protocols/kafka/protocol/empty-values.ts";
+import { type FetchedPartition, fetchedRecords, shownBytes } from "./fetched-records.ts";
+import { BASE_MS } from "./requests.ts";
+import { OWN } from "./step.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 

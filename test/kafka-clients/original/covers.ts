@@ -1,7 +1,7 @@
 /** The words in which the rows of differences.ts say which mismatches they explain. */
-import { ErrorCode } from "../../../src/protocols/kafka/protocol/error-codes.js";
-import type { Mismatch } from "../../support/finder/mismatch.js";
-import type { Step } from "./step.js";
+import { ErrorCode } from "../../../src/protocols/kafka/protocol/error-codes.ts";
+import type { Mismatch } from "../../support/finder/mismatch.ts";
+import type { Step } from "./step.ts";
 
 export type Covers = (mismatch: Mismatch<Step>) => boolean;
 

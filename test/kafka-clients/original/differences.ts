@@ -1,8 +1,8 @@
-import type { Difference, DifferenceList } from "../../support/finder/difference.js";
-import { GROUP_DIFFERENCES } from "./group-differences.js";
-import { RECORD_DIFFERENCES } from "./record-differences.js";
-import type { Step } from "./step.js";
-import { TOPIC_DIFFERENCES } from "./topic-differences.js";
+import type { Difference, DifferenceList } from "../../support/finder/difference.ts";
+import { GROUP_DIFFERENCES } from "./group-differences.ts";
+import { RECORD_DIFFERENCES } from "./record-differences.ts";
+import type { Step } from "./step.ts";
+import { TOPIC_DIFFERENCES } from "./topic-differences.ts";
 
 export const KAFKA_DIFFERENCES: readonly Difference<Step>[] = [
   ...RECORD_DIFFERENCES,

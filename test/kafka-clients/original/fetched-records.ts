@@ -1,6 +1,6 @@
 /** Reads the batches of a fetched partition like a consumer. */
 import { createHash } from "node:crypto";
-import { placedRecordsOf } from "../../support/kafka-records.js";
+import { placedRecordsOf } from "../../support/kafka-records.ts";
 
 const HEADER_BYTES = 61;
 const Attribute = { compression: 7, appendTime: 8, transactional: 16, control: 32 };

@@ -1,6 +1,6 @@
-import type { Difference } from "../../support/finder/difference.js";
-import { anyOf, codes, field, inStep, isEmpty } from "./covers.js";
-import type { Step } from "./step.js";
+import type { Difference } from "../../support/finder/difference.ts";
+import { anyOf, codes, field, inStep, isEmpty } from "./covers.ts";
+import type { Step } from "./step.ts";
 
 export const GROUP_DIFFERENCES: readonly Difference<Step>[] = [
   {

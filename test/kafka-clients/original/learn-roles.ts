@@ -1,5 +1,5 @@
-import { ErrorCode } from "../../../src/protocols/kafka/protocol/error-codes.js";
-import type { Answer, Call } from "./brokers.js";
+import { ErrorCode } from "../../../src/protocols/kafka/protocol/error-codes.ts";
+import type { Answer, Call } from "./brokers.ts";
 
 /** Keeps from an answer what a client would use in its next requests. */
 export function learnRoles(roles: Map<string, unknown>, call: Call, answer: Answer): void {

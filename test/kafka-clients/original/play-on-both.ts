@@ -1,8 +1,8 @@
-import type { Pair } from "../../support/finder/mismatch.js";
-import { onBoth, type UntilAgreed } from "../../support/finder/subject.js";
-import type { Answer } from "./brokers.js";
-import type { Side } from "./side.js";
-import type { Step } from "./step.js";
+import type { Pair } from "../../support/finder/mismatch.ts";
+import { onBoth, type UntilAgreed } from "../../support/finder/subject.ts";
+import type { Answer } from "./brokers.ts";
+import type { Side } from "./side.ts";
+import type { Step } from "./step.ts";
 
 /** These requests change nothing, so they are repeated until both sides have caught up. */
 const READS = /^(Describe|List|Metadata|Fetch|OffsetFetch|OffsetForLeaderEpoch|FindCoordinator|\w+GroupDescribe)/;

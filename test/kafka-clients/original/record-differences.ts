@@ -1,7 +1,7 @@
-import type { Difference } from "../../support/finder/difference.js";
-import type { Pair } from "../../support/finder/mismatch.js";
-import { anyOf, besideError, codes, field, inStep, isEmpty, isPositive } from "./covers.js";
-import type { Step } from "./step.js";
+import type { Difference } from "../../support/finder/difference.ts";
+import type { Pair } from "../../support/finder/mismatch.ts";
+import { anyOf, besideError, codes, field, inStep, isEmpty, isPositive } from "./covers.ts";
+import type { Step } from "./step.ts";
 
 const TRANSACTION_APIS = "Produce|TxnOffsetCommit|AddPartitionsToTxn|AddOffsetsToTxn|EndTxn|InitProducerId";
 

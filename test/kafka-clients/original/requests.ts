@@ -1,6 +1,6 @@
 /** Turns the plans and roles of a step into the values of one side. */
-import { kafkaBatch, resealed } from "../../support/kafka-records.js";
-import { type BatchPlan, type Bytes, type Damage, OWN, type Role } from "./step.js";
+import { kafkaBatch, resealed } from "../../support/kafka-records.ts";
+import { type BatchPlan, type Bytes, type Damage, OWN, type Role } from "./step.ts";
 
 /** The time of a record that names none. It is the same for both sides, and too recent for retention. */
 export const BASE_MS = Date.now() - 60_000;

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { ZERO_UUID } from "../../../src/protocols/kafka/protocol/empty-values.js";
-import { ErrorCode } from "../../../src/protocols/kafka/protocol/error-codes.js";
-import { until } from "../../support/until.js";
-import type { KafkaAddresses } from "../start-kafka.js";
-import { type Answer, Brokers, type Call, CLOSED, jsonOf, NODE_IDS } from "./brokers.js";
-import { Comparable } from "./comparable.js";
-import { markersOf } from "./fetched-records.js";
-import { learnRoles } from "./learn-roles.js";
-import { BASE_MS, resolved } from "./requests.js";
-import type { Step, Target } from "./step.js";
+import { ZERO_UUID } from "../../../src/protocols/kafka/protocol/empty-values.ts";
+import { ErrorCode } from "../../../src/protocols/kafka/protocol/error-codes.ts";
+import { until } from "../../support/until.ts";
+import type { KafkaAddresses } from "../start-kafka.ts";
+import { type Answer, Brokers, type Call, CLOSED, jsonOf, NODE_IDS } from "./brokers.ts";
+import { Comparable } from "./comparable.ts";
+import { markersOf } from "./fetched-records.ts";
+import { learnRoles } from "./learn-roles.ts";
+import { BASE_MS, resolved } from "./requests.ts";
+import type { Step, Target } from "./step.ts";
 
 const CHANGES_METADATA = /^(Create|Alter|IncrementalAlter|DeleteTopics|DeleteAcls)/;
 const ENDS_TRANSACTIONS = /^(EndTxn|InitProducerId|DescribeTransactions)$/;

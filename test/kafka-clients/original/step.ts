@@ -1,4 +1,4 @@
-import type { BatchOptions, Packing } from "../../support/kafka-records.js";
+import type { BatchOptions, Packing } from "../../support/kafka-records.ts";
 
 /** In every text of a step, this sign stands for the name of the sequence. */
 export const OWN = "§";

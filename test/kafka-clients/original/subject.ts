@@ -1,15 +1,15 @@
 import { connect, QuireError } from "quiremq";
-import { onBoth, type Subject } from "../../support/finder/subject.js";
-import { until } from "../../support/until.js";
-import type { Stage } from "../stage.js";
-import { type KafkaAddresses, passwordOf } from "../start-kafka.js";
-import { type Answer, Brokers, CODECS, NODE_IDS } from "./brokers.js";
-import { KAFKA_DIFFERENCES } from "./differences.js";
-import { drawSteps } from "./draw/draw-steps.js";
-import { playOnBoth } from "./play-on-both.js";
-import { USERS } from "./settings.js";
-import { Side } from "./side.js";
-import type { Step, VersionOf } from "./step.js";
+import { onBoth, type Subject } from "../../support/finder/subject.ts";
+import { until } from "../../support/until.ts";
+import type { Stage } from "../stage.ts";
+import { type KafkaAddresses, passwordOf } from "../start-kafka.ts";
+import { type Answer, Brokers, CODECS, NODE_IDS } from "./brokers.ts";
+import { KAFKA_DIFFERENCES } from "./differences.ts";
+import { drawSteps } from "./draw/draw-steps.ts";
+import { playOnBoth } from "./play-on-both.ts";
+import { USERS } from "./settings.ts";
+import { Side } from "./side.ts";
+import type { Step, VersionOf } from "./step.ts";
 
 export async function kafkaSubject(stage: Stage, kafka: KafkaAddresses): Promise<Subject<Step>> {
   const addresses = stage.brokers.split(",");

@@ -1,8 +1,8 @@
-import { ZERO_UUID } from "../../../src/protocols/kafka/protocol/empty-values.js";
-import { ErrorCode } from "../../../src/protocols/kafka/protocol/error-codes.js";
-import type { Difference } from "../../support/finder/difference.js";
-import { anyOf, besideError, codes, field, inStep, isEmpty, isPositive } from "./covers.js";
-import type { Step } from "./step.js";
+import { ZERO_UUID } from "../../../src/protocols/kafka/protocol/empty-values.ts";
+import { ErrorCode } from "../../../src/protocols/kafka/protocol/error-codes.ts";
+import type { Difference } from "../../support/finder/difference.ts";
+import { anyOf, besideError, codes, field, inStep, isEmpty, isPositive } from "./covers.ts";
+import type { Step } from "./step.ts";
 
 const SHOWING = "CreateTopics|DescribeConfigs";
 const SETTING = "CreateTopics|AlterConfigs|IncrementalAlterConfigs";

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { coverageProblems } from "./coverage.js";
-import { GUIDES } from "./guides.js";
-import { guidePages } from "./snippets.js";
-import { run } from "./steps.js";
+import { coverageProblems } from "./coverage.ts";
+import { GUIDES } from "./guides.ts";
+import { guidePages } from "./snippets.ts";
+import { run } from "./steps.ts";
 
-test("every command of a guide is run by scripts/manual.mjs, or listed with a reason", () => {
+test("every command of a guide is run by the suite `manual`, or listed with a reason", () => {
   const pages = new Set([...guidePages(), ...GUIDES.map(({ page }) => page)]);
   const problems = [...pages].flatMap((page) => {
     const guide = GUIDES.find((each) => each.page === page);

@@ -1,5 +1,5 @@
-import { findSnippet, snippetsOf } from "./snippets.js";
-import type { Guide } from "./steps.js";
+import { findSnippet, snippetsOf } from "./snippets.ts";
+import type { Guide } from "./steps.ts";
 
 /** Returns a message for each snippet of a page that its guide neither runs nor lists, and for each stale mark. */
 export function coverageProblems(markdown: string, guide: Pick<Guide, "steps" | "omissions"> | undefined): string[] {

@@ -5,16 +5,22 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs"
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { attempt, lacks, run } from "../../deploy/artefacts/tools.js";
-import { manifest } from "../../support/packed-files.js";
-import { withoutCloud } from "../../support/without-cloud.js";
-import { GUIDES } from "./guides.js";
-import type { Guide } from "./steps.js";
+import { readCommandLine } from "../../../scripts/lib/command-line.ts";
+import { attempt, lacks, run } from "../../deploy/artefacts/tools.ts";
+import { manifest } from "../../support/packed-files.ts";
+import { withoutCloud } from "../../support/without-cloud.ts";
+import { GUIDES } from "./guides.ts";
+import type { Guide } from "./steps.ts";
 
 const NAMESPACES = ["--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
-const PROGRAM = fileURLToPath(new URL("follow-page-program.js", import.meta.url));
+const PROGRAM = fileURLToPath(new URL("follow-page-program.ts", import.meta.url));
 /** Most pages spend much of their time waiting for brokers. */
 const PAGES_AT_ONCE = 2;
+
+const USAGE = `npm run suite manual -- [--keep] [PAGE…]
+
+Runs the shell commands of the README and the guides. PAGE is a part of a page's path, such as operate/backup.
+With --keep, keeps the folder of each page, which has the output of every command in transcript.txt.`;
 
 interface Selection {
   /** Follows only the pages whose path contains one of these, if there are any. */
@@ -22,8 +28,14 @@ interface Selection {
   readonly keepsFolders: boolean;
 }
 
+const { values, positionals } = readCommandLine(USAGE, {
+  allowPositionals: true,
+  options: { keep: { type: "boolean" } },
+});
+process.exitCode = (await followGuides({ parts: positionals, keepsFolders: values.keep === true })) ? 0 : 1;
+
 /** Follows the pages and prints the report. Returns false if one of them has failed. */
-export async function followGuides({ parts, keepsFolders }: Selection): Promise<boolean> {
+async function followGuides({ parts, keepsFolders }: Selection): Promise<boolean> {
   const unknown = parts.find((part) => !GUIDES.some(({ page }) => page.includes(part)));
   if (unknown !== undefined) {
     console.error(`no page with commands has ${unknown} in its path`);

@@ -3,18 +3,18 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { run } from "../../deploy/artefacts/tools.js";
-import { WAIT_MS_MAX } from "../../support/until.js";
-import { GUIDES } from "./guides.js";
-import { ADDRESSES } from "./machines.js";
-import { Reader } from "./reader.js";
-import { snippetsOf } from "./snippets.js";
-import { WrongOutput } from "./steps.js";
+import { run } from "../../deploy/artefacts/tools.ts";
+import { WAIT_MS_MAX } from "../../support/until.ts";
+import { GUIDES } from "./guides.ts";
+import { ADDRESSES } from "./machines.ts";
+import { Reader } from "./reader.ts";
+import { snippetsOf } from "./snippets.ts";
+import { WrongOutput } from "./steps.ts";
 
 /** Only ends a command that hangs. A step may wait for several conditions. */
 const STEP_MS_MAX = 3 * WAIT_MS_MAX;
 
-assert.equal(process.pid, 1, "this program changes mounts and addresses, so only scripts/manual.mjs may start it");
+assert.equal(process.pid, 1, "this program changes mounts and addresses, so only follow-guides.ts may start it");
 const [page = "", folder = ""] = process.argv.slice(2);
 const guide = GUIDES.find((each) => each.page === page) ?? assert.fail(`there is no guide for ${page}`);
 await isolate();

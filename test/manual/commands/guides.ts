@@ -1,16 +1,16 @@
-import { http, jobs, python, pythonApps, schemas } from "./guides/build.js";
-import { backup, clusterFile, mirror, tieredStorage } from "./guides/copies.js";
-import { disasters } from "./guides/disasters.js";
-import { deployment, install, upgrades } from "./guides/install.js";
-import { kafka } from "./guides/kafka.js";
-import { monitoring, performance, verification } from "./guides/monitoring.js";
-import { mqtt } from "./guides/mqtt.js";
-import { rabbitmq } from "./guides/rabbitmq.js";
-import { readme } from "./guides/readme.js";
-import { rocketmq } from "./guides/rocketmq.js";
-import { addPartitions, scaling } from "./guides/scaling.js";
-import { security } from "./guides/security.js";
-import type { Guide } from "./steps.js";
+import { http, jobs, python, pythonApps, schemas } from "./guides/build.ts";
+import { backup, clusterFile, mirror, tieredStorage } from "./guides/copies.ts";
+import { disasters } from "./guides/disasters.ts";
+import { deployment, install, upgrades } from "./guides/install.ts";
+import { kafka } from "./guides/kafka.ts";
+import { monitoring, performance, verification } from "./guides/monitoring.ts";
+import { mqtt } from "./guides/mqtt.ts";
+import { rabbitmq } from "./guides/rabbitmq.ts";
+import { readme } from "./guides/readme.ts";
+import { rocketmq } from "./guides/rocketmq.ts";
+import { addPartitions, scaling } from "./guides/scaling.ts";
+import { security } from "./guides/security.ts";
+import type { Guide } from "./steps.ts";
 
 const trust: Guide = {
   page: "docs/start/trust.md",

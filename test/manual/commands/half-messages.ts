@@ -1,4 +1,4 @@
-import type { Step } from "./steps.js";
+import type { Step } from "./steps.ts";
 
 /** With these variables, a broker gives up on an undecided half message within a second. */
 export const QUICK_CHECKS =

@@ -1,9 +1,9 @@
 /** The clusters that the pages assume. All machines share one loopback device, on which each has an address. */
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { parse, stringify } from "yaml";
-import { connect, type Quire } from "../../../src/client/index.js";
-import type { Reader } from "./reader.js";
-import { given, type Step } from "./steps.js";
+import { connect, type Quire } from "../../../src/client/index.ts";
+import type { Reader } from "./reader.ts";
+import { given, type Step } from "./steps.ts";
 
 /** The host names in the guides. */
 export const ADDRESSES = {

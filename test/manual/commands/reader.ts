@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "../../support/until.js";
-import { findSnippet, type Snippet } from "./snippets.js";
-import { type Job, Terminal } from "./terminal.js";
+import { until } from "../../support/until.ts";
+import { findSnippet, type Snippet } from "./snippets.ts";
+import { type Job, Terminal } from "./terminal.ts";
 
 /** The machine on which a command runs unless its step names another. */
 const OWN_MACHINE = "workstation";

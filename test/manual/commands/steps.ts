@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
-import { eventually } from "../../deploy/artefacts/tools.js";
-import type { Place, Reader, Typing } from "./reader.js";
+import { eventually } from "../../deploy/artefacts/tools.ts";
+import type { Place, Reader, Typing } from "./reader.ts";
 
 export interface Step {
   readonly title: string;

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { until } from "../../support/until.js";
+import { until } from "../../support/until.ts";
 
 /** A command that runs while the reader goes on in another window. */
 export interface Job {

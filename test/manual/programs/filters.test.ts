@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Guide } from "../../support/guide.js";
-import { setUp } from "./set-up.js";
+import { Guide } from "../../support/guide.ts";
+import { setUp } from "./set-up.ts";
 
 const guide = new Guide("docs/build/filters.md");
 

@@ -8,9 +8,9 @@ import fastify, { type FastifyInstance } from "fastify";
 import type { Quire } from "quiremq";
 import { QuireRecord } from "quiremq/nestjs";
 import { lastValueFrom } from "rxjs";
-import { Guide } from "../../support/guide.js";
-import { InProcessCluster } from "../../support/in-process-cluster.js";
-import { until } from "../../support/until.js";
+import { Guide } from "../../support/guide.ts";
+import { InProcessCluster } from "../../support/in-process-cluster.ts";
+import { until } from "../../support/until.ts";
 
 const guide = new Guide("docs/build/frameworks.md");
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Job, SendResult } from "quiremq";
-import { Guide } from "../../support/guide.js";
-import { until } from "../../support/until.js";
-import { MINUTE_MS, setUp, valuesOf } from "./set-up.js";
+import { Guide } from "../../support/guide.ts";
+import { until } from "../../support/until.ts";
+import { MINUTE_MS, setUp, valuesOf } from "./set-up.ts";
 
 const guide = new Guide("docs/build/jobs.md");
 

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { after, before, describe, type TestContext, test } from "node:test";
 import type pg from "pg";
 import { Outbox } from "quiremq/outbox";
-import { Guide } from "../../support/guide.js";
-import { PostgresServer, withoutPostgres } from "../../support/postgres-server.js";
-import { until } from "../../support/until.js";
-import { setUp, valuesOf } from "./set-up.js";
+import { Guide } from "../../support/guide.ts";
+import { PostgresServer, withoutPostgres } from "../../support/postgres-server.ts";
+import { until } from "../../support/until.ts";
+import { setUp, valuesOf } from "./set-up.ts";
 
 const guide = new Guide("docs/build/outbox.md");
 

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Topic } from "quiremq";
 import { z } from "zod";
-import { Guide } from "../../support/guide.js";
-import { setUp, valuesOf } from "./set-up.js";
+import { Guide } from "../../support/guide.ts";
+import { setUp, valuesOf } from "./set-up.ts";
 
 const guide = new Guide("docs/build/schemas.md");
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Quire } from "quiremq";
-import { Guide } from "../../support/guide.js";
-import { startWithToken } from "./with-token.js";
+import { Guide } from "../../support/guide.ts";
+import { startWithToken } from "./with-token.ts";
 
 const guide = new Guide("docs/operate/security.md");
 

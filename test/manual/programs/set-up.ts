@@ -1,7 +1,7 @@
 import type { TestContext } from "node:test";
 import type { ConnectOptions, Quire } from "quiremq";
 import { startTestCluster, type TestClusterOptions } from "quiremq/testing";
-import type { Guide, RunOptions } from "../../support/guide.js";
+import type { Guide, RunOptions } from "../../support/guide.ts";
 
 export const MINUTE_MS = 60_000;
 

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { Guide } from "../../support/guide.js";
-import { setUp } from "./set-up.js";
+import { Guide } from "../../support/guide.ts";
+import { setUp } from "./set-up.ts";
 
 const guide = new Guide("docs/build/testing.md");
 

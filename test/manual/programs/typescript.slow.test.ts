@@ -4,11 +4,11 @@ import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import type { ReadableSpan } from "@opentelemetry/sdk-trace-node";
 import type { Quire } from "quiremq";
-import { removeOpenTelemetry } from "../../client/tracing/harness.js";
-import { Guide } from "../../support/guide.js";
-import { until } from "../../support/until.js";
-import { MINUTE_MS, setUp, valuesOf } from "./set-up.js";
-import { startWithToken } from "./with-token.js";
+import { removeOpenTelemetry } from "../../client/tracing/harness.ts";
+import { Guide } from "../../support/guide.ts";
+import { until } from "../../support/until.ts";
+import { MINUTE_MS, setUp, valuesOf } from "./set-up.ts";
+import { startWithToken } from "./with-token.ts";
 
 const guide = new Guide("docs/build/typescript.md");
 

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { ConnectOptions, TlsOptions } from "quiremq";
-import { makeCertificates } from "../../support/certificates.js";
-import { InProcessCluster } from "../../support/in-process-cluster.js";
-import { WAIT_MS_MAX } from "../../support/until.js";
+import { makeCertificates } from "../../support/certificates.ts";
+import { InProcessCluster } from "../../support/in-process-cluster.ts";
+import { WAIT_MS_MAX } from "../../support/until.ts";
 
 /**
  * Starts a broker that requires TLS and logins, because the in-memory cluster ignores `tls`. Returns the names for a

@@ -2,7 +2,7 @@
  * The steps of a comparison with the MQTT plugin of RabbitMQ, and what a broker answers. The subject needs AMQP, so it
  * is in test/protocols/together/original.
  */
-import type { Connect, Publish, SeenMessage, SeenPacket } from "./step.js";
+import type { Connect, Publish, SeenMessage, SeenPacket } from "./step.ts";
 
 /** A value in an AMQP table, with the letter of its type. */
 export interface Field {

@@ -1,6 +1,6 @@
-import type { DifferenceList } from "../../support/finder/difference.js";
-import { MOSQUITTO_ROWS } from "./mosquitto-rows.js";
-import { RABBITMQ_ROWS } from "./rabbitmq-rows.js";
+import type { DifferenceList } from "../../support/finder/difference.ts";
+import { MOSQUITTO_ROWS } from "./mosquitto-rows.ts";
+import { RABBITMQ_ROWS } from "./rabbitmq-rows.ts";
 
 export const DIFFERENCES: DifferenceList = {
   title: "MQTT",

@@ -1,7 +1,7 @@
-import type { Qos } from "../../../src/protocols/mqtt/model/message.js";
-import type { Dice } from "../../support/finder/dice.js";
-import type { Profile } from "./profiles.js";
-import { type Connect, type Content, MATCH, type Payload, type Publish, type Step, type Version } from "./step.js";
+import type { Qos } from "../../../src/protocols/mqtt/model/message.ts";
+import type { Dice } from "../../support/finder/dice.ts";
+import type { Profile } from "./profiles.ts";
+import { type Connect, type Content, MATCH, type Payload, type Publish, type Step, type Version } from "./step.ts";
 
 export type Steps = Generator<Step, void>;
 

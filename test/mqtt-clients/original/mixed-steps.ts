@@ -1,8 +1,8 @@
 /** Three clients that do everything in any order. The cases in which the brokers differ are left to scenes.ts. */
 import type { ISubscription } from "mqtt-packet";
-import { overlap } from "../../../src/protocols/mqtt/model/names.js";
-import { type Drawing, LONG_SECONDS, ROOT, type Steps, UNSEEN, WILLS } from "./drawing.js";
-import { type Connect, MATCH, type Step } from "./step.js";
+import { overlap } from "../../../src/protocols/mqtt/model/names.ts";
+import { type Drawing, LONG_SECONDS, ROOT, type Steps, UNSEEN, WILLS } from "./drawing.ts";
+import { type Connect, MATCH, type Step } from "./step.ts";
 
 const ROLES = ["a", "b", "c"];
 const NAMES = [

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import type { Difference } from "../../support/finder/difference.js";
-import type { Mismatch } from "../../support/finder/mismatch.js";
-import { inWords, outcomes } from "./outcomes.js";
-import type { Step } from "./step.js";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import type { Difference } from "../../support/finder/difference.ts";
+import type { Mismatch } from "../../support/finder/mismatch.ts";
+import { inWords, outcomes } from "./outcomes.ts";
+import type { Step } from "./step.ts";
 
 type Row = Difference<Step>;
 

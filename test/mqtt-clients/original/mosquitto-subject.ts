@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Pair } from "../../support/finder/mismatch.js";
-import { type Match, onBoth, type Subject } from "../../support/finder/subject.js";
-import { Drawing, type Steps, witnessSteps } from "./drawing.js";
-import { mixedSteps } from "./mixed-steps.js";
-import { MOSQUITTO_ROWS, SKIPPED_MESSAGE_ROW } from "./mosquitto-rows.js";
-import { oddSteps } from "./odd-steps.js";
-import type { Profile } from "./profiles.js";
-import { sceneSteps } from "./scenes.js";
-import { Side } from "./side.js";
-import type { Answer, Step } from "./step.js";
-import { deniedSteps, sharedSteps, sizedSteps, timedSteps, windowSteps } from "./themed-steps.js";
-import { withDeadline } from "./with-deadline.js";
+import type { Pair } from "../../support/finder/mismatch.ts";
+import { type Match, onBoth, type Subject } from "../../support/finder/subject.ts";
+import { Drawing, type Steps, witnessSteps } from "./drawing.ts";
+import { mixedSteps } from "./mixed-steps.ts";
+import { MOSQUITTO_ROWS, SKIPPED_MESSAGE_ROW } from "./mosquitto-rows.ts";
+import { oddSteps } from "./odd-steps.ts";
+import type { Profile } from "./profiles.ts";
+import { sceneSteps } from "./scenes.ts";
+import { Side } from "./side.ts";
+import type { Answer, Step } from "./step.ts";
+import { deniedSteps, sharedSteps, sizedSteps, timedSteps, windowSteps } from "./themed-steps.ts";
+import { withDeadline } from "./with-deadline.ts";
 
 /** A surplus packet that takes longer goes unnoticed, so this time cannot fail a correct broker. */
 const LINGER_MS = 300;

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import type { IPublishPacket, Packet } from "mqtt-packet";
-import { type Answer, type Content, MATCH, type SeenMessage, type SeenPacket } from "./step.js";
+import { type Answer, type Content, MATCH, type SeenMessage, type SeenPacket } from "./step.ts";
 
 /** The clocks of both brokers count whole seconds. */
 const ROUNDING_SECONDS = 1;

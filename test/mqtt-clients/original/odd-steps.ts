@@ -1,7 +1,7 @@
 /** Packets that break a rule, or come close to a limit. Each has a connection of its own. */
-import { mqttLimits } from "../../../src/protocols/mqtt/model/mqtt-limits.js";
-import { type Drawing, ROOT, type Steps, WILLS } from "./drawing.js";
-import { type Bytes, MATCH, type Step, type Version } from "./step.js";
+import { mqttLimits } from "../../../src/protocols/mqtt/model/mqtt-limits.ts";
+import { type Drawing, ROOT, type Steps, WILLS } from "./drawing.ts";
+import { type Bytes, MATCH, type Step, type Version } from "./step.ts";
 
 type Cases = Readonly<Record<string, Bytes>>;
 

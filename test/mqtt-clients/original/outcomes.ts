@@ -1,7 +1,7 @@
 /** Lets a row state what both brokers do in a named case. */
-import { groupBy } from "../../../src/base/algorithms/group-by.js";
-import type { Mismatch } from "../../support/finder/mismatch.js";
-import type { Answer, SeenMessage, SeenPacket, Step } from "./step.js";
+import { groupBy } from "../../../src/base/algorithms/group-by.ts";
+import type { Mismatch } from "../../support/finder/mismatch.ts";
+import type { Answer, SeenMessage, SeenPacket, Step } from "./step.ts";
 
 /** A pair may name alternatives with ` | `, for the versions and profiles. */
 type Outcomes = Readonly<Record<string, readonly [mosquitto: string, quire: string]>>;

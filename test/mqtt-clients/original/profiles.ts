@@ -1,4 +1,4 @@
-import { MIB } from "../../../src/base/limits.js";
+import { MIB } from "../../../src/base/limits.ts";
 
 /** Settings of Quire, and those of Mosquitto that mean the same. */
 export interface Profile {

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { queueLimits } from "../../../src/base/limits.js";
-import { covers } from "../../../src/protocols/mqtt/model/names.js";
-import type { Difference } from "../../support/finder/difference.js";
-import type { Mismatch } from "../../support/finder/mismatch.js";
-import type { AmqpPublish, CrossingStep, Device } from "./crossing-step.js";
+import { queueLimits } from "../../../src/base/limits.ts";
+import { covers } from "../../../src/protocols/mqtt/model/names.ts";
+import type { Difference } from "../../support/finder/difference.ts";
+import type { Mismatch } from "../../support/finder/mismatch.ts";
+import type { AmqpPublish, CrossingStep, Device } from "./crossing-step.ts";
 
 type Seen = Mismatch<CrossingStep>;
 

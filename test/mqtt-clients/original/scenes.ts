@@ -2,9 +2,9 @@
  * The cases that other steps avoid, because the brokers' states differ afterwards. A scene ends its sequence. It has
  * roles and names of its own, and a row of differences.ts states the outcome of its last step on both brokers.
  */
-import { type Drawing, LONG_SECONDS, type Steps, subscribe, WILLS } from "./drawing.js";
-import { type Connect, MATCH, type Publish, type Step } from "./step.js";
-import { LAPSE } from "./themed-steps.js";
+import { type Drawing, LONG_SECONDS, type Steps, subscribe, WILLS } from "./drawing.ts";
+import { type Connect, MATCH, type Publish, type Step } from "./step.ts";
+import { LAPSE } from "./themed-steps.ts";
 
 /** The witness does not see this name. */
 const NAME = `scene/x/${MATCH}`;

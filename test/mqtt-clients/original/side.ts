@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { IConnectPacket } from "mqtt-packet";
-import { unreachable } from "../../../src/base/assert.js";
-import { connectPacket, publishPacket } from "../../protocols/mqtt/support/raw-client.js";
-import { Observations } from "./observations.js";
-import { type Bytes, type Connect, MATCH, type Payload, type Publish, type Step } from "./step.js";
-import { ignoreClosed, WatchedClient } from "./watched-client.js";
+import { unreachable } from "../../../src/base/assert.ts";
+import { connectPacket, publishPacket } from "../../protocols/mqtt/support/raw-client.ts";
+import { Observations } from "./observations.ts";
+import { type Bytes, type Connect, MATCH, type Payload, type Publish, type Step } from "./step.ts";
+import { ignoreClosed, WatchedClient } from "./watched-client.ts";
 
 const FILLING = Buffer.of(0, 0xff, 0x80, 0x0a, 0xc3);
 

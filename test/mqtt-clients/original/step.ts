@@ -1,6 +1,6 @@
 /** The steps of a comparison with Mosquitto, and what a broker answers. */
 import type { IConnectPacket, IDisconnectPacket, IPublishPacket, ISubscription } from "mqtt-packet";
-import type { Qos } from "../../../src/protocols/mqtt/model/message.js";
+import type { Qos } from "../../../src/protocols/mqtt/model/message.ts";
 
 /** Stands for the name of the match in MQTT topics, filters and client ids. Both have the same length. */
 export const MATCH = "{the match}";

@@ -1,6 +1,6 @@
 /** Sequences about one feature, which needs more care than mixed steps take. */
-import { type Drawing, LONG_SECONDS, ROOT, type Steps, subscribe, UNSEEN, WILLS } from "./drawing.js";
-import { type Connect, MATCH } from "./step.js";
+import { type Drawing, LONG_SECONDS, ROOT, type Steps, subscribe, UNSEEN, WILLS } from "./drawing.ts";
+import { type Connect, MATCH } from "./step.ts";
 
 /** Mosquitto looks at its timers once in a second, and lets a further second pass. */
 export const LAPSE = { kind: "wait", ms: 3_500 } as const;

@@ -1,9 +1,9 @@
 import { connect } from "node:net";
 import type { IPublishPacket, Packet } from "mqtt-packet";
-import { splitAddress } from "../../../src/base/address.js";
-import { Closed, RawClient } from "../../protocols/mqtt/support/raw-client.js";
-import { type Observations, tagOf } from "./observations.js";
-import type { Connect, Held } from "./step.js";
+import { splitAddress } from "../../../src/base/address.ts";
+import { Closed, RawClient } from "../../protocols/mqtt/support/raw-client.ts";
+import { type Observations, tagOf } from "./observations.ts";
+import type { Connect, Held } from "./step.ts";
 
 const SYNC_ID = 65_000;
 

@@ -1,4 +1,4 @@
-import { WAIT_MS_MAX } from "../../support/until.js";
+import { WAIT_MS_MAX } from "../../support/until.ts";
 
 /** Turns the silence of a broker into an error, which the finder reports with its sequence. */
 export function withDeadline<T>(work: Promise<T>): Promise<T> {

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Ajv } from "ajv";
 import { parse } from "yaml";
-import { QuireError } from "../../../src/client/index.js";
-import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { checkPlan } from "../../../src/tools/cluster-file/apply-plan.js";
-import { clusterFileSchema } from "../../../src/tools/cluster-file/cluster-file.js";
-import { start } from "../../tools/cluster-file/apply-scene.js";
+import { QuireError } from "../../../src/client/index.ts";
+import { stateKinds } from "../../../src/installed/state-kinds.ts";
+import { checkPlan } from "../../../src/tools/cluster-file/apply-plan.ts";
+import { clusterFileSchema } from "../../../src/tools/cluster-file/cluster-file.ts";
+import { start } from "../../tools/cluster-file/apply-scene.ts";
 
 const EVERYTHING = `
 topics:

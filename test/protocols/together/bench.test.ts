@@ -3,12 +3,12 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { formatManualTable, MANUAL_ROWS } from "../../../scripts/bench/manual-table.js";
-import { readOptions, readTableOptions } from "../../../scripts/bench/options.js";
-import { planSides } from "../../../scripts/bench/plan-sides.js";
-import { alternate, type Comparison, formatRounds } from "../../../scripts/bench/rounds.js";
-import { SCENARIOS } from "../../../scripts/bench/scenarios.js";
-import { assertUsage } from "../../scripts/assert-usage.js";
+import { formatManualTable, MANUAL_ROWS } from "../../../scripts/bench/manual-table.ts";
+import { readOptions, readTableOptions } from "../../../scripts/bench/options.ts";
+import { planSides } from "../../../scripts/bench/plan-sides.ts";
+import { alternate, type Comparison, formatRounds } from "../../../scripts/bench/rounds.ts";
+import { SCENARIOS } from "../../../scripts/bench/scenarios.ts";
+import { assertUsage } from "../../scripts/assert-usage.ts";
 
 const roundsOf = (...rates: number[]) => rates.map((rate) => ({ "records/s": rate }));
 const cellsOf = (line: string | undefined, between: RegExp): string[] => line?.split(between) ?? [];
@@ -167,4 +167,4 @@ test("the README repeats the first figure of docs/operate/performance.md", () =>
 
 // Its script would build first.
 test("the program answers --help, and refuses an unknown option without a stack", () =>
-  assertUsage("dist/scripts/bench/main.js"));
+  assertUsage("scripts/bench/main.ts"));

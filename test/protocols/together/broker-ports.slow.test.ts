@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";
 import { test } from "node:test";
-import { holderFiles } from "../../../src/cli/certs/certificate-folder.js";
-import { connect } from "../../../src/client/index.js";
-import { Workspace } from "../../cli/certs/workspace.js";
-import { InProcessCluster } from "../../support/in-process-cluster.js";
-import { until, WAIT_MS_MAX } from "../../support/until.js";
-import { securityFlags } from "../../support/with-secured-cluster.js";
+import { holderFiles } from "../../../src/cli/certs/certificate-folder.ts";
+import { connect } from "../../../src/client/index.ts";
+import { Workspace } from "../../cli/certs/workspace.ts";
+import { InProcessCluster } from "../../support/in-process-cluster.ts";
+import { until, WAIT_MS_MAX } from "../../support/until.ts";
+import { securityFlags } from "../../support/with-secured-cluster.ts";
 
 const OTHER_PORTS = {
   kafka: "Kafka",

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { type ClusterFile, clusterFileSchema, parseClusterFile } from "../../../src/tools/cluster-file/cluster-file.js";
-import { inlineYaml } from "../../../src/tools/cluster-file/format/inline-yaml.js";
+import { stateKinds } from "../../../src/installed/state-kinds.ts";
+import { type ClusterFile, clusterFileSchema, parseClusterFile } from "../../../src/tools/cluster-file/cluster-file.ts";
+import { inlineYaml } from "../../../src/tools/cluster-file/format/inline-yaml.ts";
 
 const entriesOf = ({ sections }: ClusterFile): unknown[] =>
   [...sections.values()].flatMap((entries) => [...entries.values()]);

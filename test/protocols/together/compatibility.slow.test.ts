@@ -1,13 +1,13 @@
 /** The defaults follow the compatibility of the cluster while the brokers run. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterReport } from "../../../src/cli/doctor/ask-cluster.js";
-import { resolve, show } from "../../../src/node/settings.js";
-import { changedDefaults, EffectiveConfig } from "../../../src/server/config/effective-config.js";
-import { settingValue } from "../../../src/server/config/resolve.js";
-import { InProcessCluster } from "../../support/in-process-cluster.js";
-import { runQuire } from "../../support/run-quire.js";
-import { type Stage, startStage } from "./permissions/stage.js";
+import { clusterReport } from "../../../src/cli/doctor/ask-cluster.ts";
+import { resolve, show } from "../../../src/node/settings.ts";
+import { changedDefaults, EffectiveConfig } from "../../../src/server/config/effective-config.ts";
+import { settingValue } from "../../../src/server/config/resolve.ts";
+import { InProcessCluster } from "../../support/in-process-cluster.ts";
+import { runQuire } from "../../support/run-quire.ts";
+import { type Stage, startStage } from "./permissions/stage.ts";
 
 const SHOP = ["all exchange /:*", "all queue /:orders*"];
 

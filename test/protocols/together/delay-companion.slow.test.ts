@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startDelayStage } from "../rocketmq/service/delays/delay-stage.js";
+import { startDelayStage } from "../rocketmq/service/delays/delay-stage.ts";
 
 const COMPANION = "orders.quire-delayed";
 

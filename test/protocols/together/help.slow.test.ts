@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ran } from "../../cli/command-line/ran.js";
+import { ran } from "../../cli/command-line/ran.ts";
 
 test("the help of the program and of each group of commands lists all their commands", async (context) => {
   const listed = async (...group: string[]): Promise<string[]> => {

@@ -6,10 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { connect } from "amqplib";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { ReusedQuire } from "../../support/reused-quire.js";
-import { callApi } from "../amqp/listener/management/call-api.js";
-import { MqttCluster } from "../mqtt/support/mqtt-cluster.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { ReusedQuire } from "../../support/reused-quire.ts";
+import { callApi } from "../amqp/listener/management/call-api.ts";
+import { MqttCluster } from "../mqtt/support/mqtt-cluster.ts";
 
 const PASSWORD = "abc";
 const digest = (hash: string, ...parts: (Buffer | string)[]): Buffer =>

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { chunksLoadedBy, chunkWith, modulesIn } from "../../support/chunks.js";
+import { chunksLoadedBy, chunkWith, modulesIn } from "../../support/chunks.ts";
 
 const ONLY_FOR_LISTENERS = /^protocols\/(\w+\/listener|mqtt\/service\/host)\//;
 

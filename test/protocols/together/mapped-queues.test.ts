@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Scenario } from "../../simulation/scenarios/scenario.js";
+import { Scenario } from "../../simulation/scenarios/scenario.ts";
 
 test("an AMQP queue never takes the messages of devices with it", () =>
   Scenario.run(async (_scenario, { quire }) => {

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { connect, type Message } from "amqplib";
 import kafkajs, { type KafkaMessage } from "kafkajs";
-import { text } from "../../../src/client/index.js";
-import { until, WAIT_MS_MAX } from "../../support/until.js";
-import { sharedCluster } from "../mqtt/support/mqtt-cluster.js";
+import { text } from "../../../src/client/index.ts";
+import { until, WAIT_MS_MAX } from "../../support/until.ts";
+import { sharedCluster } from "../mqtt/support/mqtt-cluster.ts";
 
 const cluster = sharedCluster({ kafka: true, amqp: true });
 

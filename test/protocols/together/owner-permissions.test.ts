@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createMethodTable } from "../../../src/api/method-table.js";
-import type { AccessRule, Permission } from "../../../src/base/access/access.js";
-import { checkPermissions } from "../../../src/base/access/check-permissions.js";
-import { ownCall } from "../../../src/base/call-context.js";
-import { offset } from "../../../src/base/ids.js";
-import { changeMqtt } from "../../../src/protocols/mqtt/state/mappings/mqtt-admin.js";
-import { authorize } from "../../../src/server/listener/grpc/authorize.js";
-import { deleteTopic, trim, updateTopic } from "../../../src/server/routing/topics.js";
-import { UserPermissions } from "../../../src/server/security/user-permissions.js";
-import { Scenario } from "../../simulation/scenarios/scenario.js";
-import { FakeAccess } from "../../support/fake-access.js";
-import { ScenarioQueue } from "../amqp/scenarios/stored-queue-support.js";
+import { createMethodTable } from "../../../src/api/method-table.ts";
+import type { AccessRule, Permission } from "../../../src/base/access/access.ts";
+import { checkPermissions } from "../../../src/base/access/check-permissions.ts";
+import { ownCall } from "../../../src/base/call-context.ts";
+import { offset } from "../../../src/base/ids.ts";
+import { changeMqtt } from "../../../src/protocols/mqtt/state/mappings/mqtt-admin.ts";
+import { authorize } from "../../../src/server/listener/grpc/authorize.ts";
+import { deleteTopic, trim, updateTopic } from "../../../src/server/routing/topics.ts";
+import { UserPermissions } from "../../../src/server/security/user-permissions.ts";
+import { Scenario } from "../../simulation/scenarios/scenario.ts";
+import { FakeAccess } from "../../support/fake-access.ts";
+import { ScenarioQueue } from "../amqp/scenarios/stored-queue-support.ts";
 
 /** A user who may do everything with topics and groups. */
 function userWith(...more: Pick<AccessRule, "resource" | "deny">[]) {

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { test } from "node:test";
 import amqp from "amqplib";
 import { generate, parser } from "mqtt-packet";
-import { GET, listen } from "../../wire/wrong-port/gate-scene.js";
+import { GET, listen } from "../../wire/wrong-port/gate-scene.ts";
 
 test("clients of AMQP, MQTT and HTTP get the remedy in their protocol", async (t) => {
   const { port, open, ask } = await listen(t, "kafka", { "amqp-listen": "127.0.0.1:5672" });

@@ -4,8 +4,8 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { ReusedQuire } from "../../support/reused-quire.js";
-import { sharedCluster } from "../mqtt/support/mqtt-cluster.js";
+import { ReusedQuire } from "../../support/reused-quire.ts";
+import { sharedCluster } from "../mqtt/support/mqtt-cluster.ts";
 
 const cluster = sharedCluster({ brokers: 1, flags: ["--mqtt-exchange", "amq.topic"] });
 const reused = new ReusedQuire();

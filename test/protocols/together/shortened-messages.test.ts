@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Field, longField } from "../../../src/protocols/amqp/model/field-table.js";
-import * as amqp from "../../../src/protocols/amqp/model/message-record.js";
-import { messageOfRecord } from "../../../src/protocols/mqtt/model/message-record.js";
+import { type Field, longField } from "../../../src/protocols/amqp/model/field-table.ts";
+import * as amqp from "../../../src/protocols/amqp/model/message-record.ts";
+import { messageOfRecord } from "../../../src/protocols/mqtt/model/message-record.ts";
 
 test("a message says whether it lacks a header of its record", () => {
   const isShortened = (headers: readonly { key: string; value: Buffer }[]): boolean =>

@@ -1,10 +1,10 @@
 /** Clients that repeat a refused request, and devices that would. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MIB } from "../../../src/base/limits.js";
-import { hostOf } from "../../../src/testing/broker-configs.js";
-import { RawClient } from "../mqtt/support/raw-client.js";
-import { type Stage, startStage } from "./permissions/stage.js";
+import { MIB } from "../../../src/base/limits.ts";
+import { hostOf } from "../../../src/testing/broker-configs.ts";
+import { RawClient } from "../mqtt/support/raw-client.ts";
+import { type Stage, startStage } from "./permissions/stage.ts";
 
 async function stuckIn({ admin }: Stage): Promise<string[]> {
   const { problems } = await admin.quire.statistics().cluster();

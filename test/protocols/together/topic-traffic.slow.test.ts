@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { TopicParty } from "../../../src/client/index.js";
-import { until } from "../../support/until.js";
-import { FiveClients } from "./bridges/five-clients.js";
+import type { TopicParty } from "../../../src/client/index.ts";
+import { until } from "../../support/until.ts";
+import { FiveClients } from "./bridges/five-clients.ts";
 
 const textOf = ({ protocol, kind, name, via }: TopicParty): string =>
   [protocol, kind, kind === "client" ? via : name].join(" ").trim();

@@ -1,12 +1,12 @@
 /** Waits for what a step causes later. */
-import type { RawMessage } from "../../protocols/rocketmq/support/remoting-frames.js";
-import type { Pair } from "../../support/finder/mismatch.js";
-import { onBoth, type UntilAgreed } from "../../support/finder/subject.js";
-import type { TopicRole } from "./plan.js";
-import { TIMER_PRECISION_MS } from "./settings.js";
-import type { Side } from "./side.js";
-import type { Kind, Step } from "./step.js";
-import { storedView } from "./views.js";
+import type { RawMessage } from "../../protocols/rocketmq/support/remoting-frames.ts";
+import type { Pair } from "../../support/finder/mismatch.ts";
+import { onBoth, type UntilAgreed } from "../../support/finder/subject.ts";
+import type { TopicRole } from "./plan.ts";
+import { TIMER_PRECISION_MS } from "./settings.ts";
+import type { Side } from "./side.ts";
+import type { Kind, Step } from "./step.ts";
+import { storedView } from "./views.ts";
 
 /** The state of a sequence that its steps share. */
 export interface Game {

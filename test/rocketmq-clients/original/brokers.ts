@@ -3,20 +3,20 @@ import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { type Quire, QuireError } from "quiremq";
-import { groupOf, topicOf } from "../../../src/protocols/rocketmq/listener/remoting/names.js";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { clientChannelOptions } from "../../../src/wire/channel-options.js";
-import type { Channel } from "../../../src/wire/transport.js";
+import { groupOf, topicOf } from "../../../src/protocols/rocketmq/listener/remoting/names.ts";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { clientChannelOptions } from "../../../src/wire/channel-options.ts";
+import type { Channel } from "../../../src/wire/transport.ts";
 import {
   type RawBody,
   type RawFields,
   RemotingClient,
   type RemotingOptions,
-} from "../../protocols/rocketmq/support/remoting-client.js";
-import { until, WAIT_MS_MAX } from "../../support/until.js";
-import type { ConsumerPlan } from "./plan.js";
-import { BODY_BYTES_MAX } from "./settings.js";
-import { PORTS } from "./start-original.js";
+} from "../../protocols/rocketmq/support/remoting-client.ts";
+import { until, WAIT_MS_MAX } from "../../support/until.ts";
+import type { ConsumerPlan } from "./plan.ts";
+import { BODY_BYTES_MAX } from "./settings.ts";
+import { PORTS } from "./start-original.ts";
 
 /** `index` selects one of Quire's three brokers. */
 export interface Broker extends Disposable {

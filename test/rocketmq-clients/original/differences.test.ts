@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { mismatchesOf } from "../../support/finder/mismatch.js";
-import { ROWS } from "./differences.js";
-import { EVERYTHING } from "./plan.js";
-import type { Step } from "./step.js";
+import { mismatchesOf } from "../../support/finder/mismatch.ts";
+import { ROWS } from "./differences.ts";
+import { EVERYTHING } from "./plan.ts";
+import type { Step } from "./step.ts";
 
 const message = { n: 1, bytes: 1, flag: 0, id: "ID1", properties: {} };
 const queue = { client: 0, topic: "main", queueId: 0, hasLongNames: false } as const;

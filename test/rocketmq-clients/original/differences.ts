@@ -1,9 +1,9 @@
 /** All differences from RocketMQ that are on purpose. The scenarios with real clients refer to these rows too. */
-import type { DifferenceList } from "../../support/finder/difference.js";
-import { GRPC_ROWS } from "./grpc-rows.js";
-import { MESSAGE_ROWS } from "./message-rows.js";
-import { REMOTING_ROWS } from "./remoting-rows.js";
-import type { Row } from "./row.js";
+import type { DifferenceList } from "../../support/finder/difference.ts";
+import { GRPC_ROWS } from "./grpc-rows.ts";
+import { MESSAGE_ROWS } from "./message-rows.ts";
+import { REMOTING_ROWS } from "./remoting-rows.ts";
+import type { Row } from "./row.ts";
 
 export const ROWS: readonly Row[] = [MESSAGE_ROWS, REMOTING_ROWS, GRPC_ROWS].flatMap((rows) => Object.values(rows));
 

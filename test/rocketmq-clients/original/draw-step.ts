@@ -1,10 +1,10 @@
 /** Draws the steps of a sequence. Values at which the brokers' states part are rare, so that most sequences go on. */
-import type { Dice } from "../../support/finder/dice.js";
-import { LONG_INVISIBLE_MS } from "./grpc-consumers.js";
-import { EVERYTHING, EXPIRING_TAG, FILTERS, type Filter, NO_INTEGER, type TopicRole } from "./plan.js";
-import { BODY_BYTES_MAX, INVISIBLE_MS_MIN, LONG_LEVEL, SHORT_DELAY_MS } from "./settings.js";
-import type { Side } from "./side.js";
-import type { Ending, GrpcMessage, GrpcSteps, Queue, RemotingMessage, RemotingSteps, Sending, Step } from "./step.js";
+import type { Dice } from "../../support/finder/dice.ts";
+import { LONG_INVISIBLE_MS } from "./grpc-consumers.ts";
+import { EVERYTHING, EXPIRING_TAG, FILTERS, type Filter, NO_INTEGER, type TopicRole } from "./plan.ts";
+import { BODY_BYTES_MAX, INVISIBLE_MS_MIN, LONG_LEVEL, SHORT_DELAY_MS } from "./settings.ts";
+import type { Side } from "./side.ts";
+import type { Ending, GrpcMessage, GrpcSteps, Queue, RemotingMessage, RemotingSteps, Sending, Step } from "./step.ts";
 
 /** `side` is the original's, and `n` a number from which the step may number up to 100 messages. */
 interface Table {

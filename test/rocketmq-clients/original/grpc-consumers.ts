@@ -6,14 +6,14 @@ import {
   type Message,
   msOf,
   protoTimeOf,
-} from "../../../src/protocols/rocketmq/listener/messages.js";
-import { onBoth } from "../../support/finder/subject.js";
-import { actAndWatch, arrivals, type Players, type Sighting } from "./arrivals.js";
-import { grpcSend, LIMITS, openTelemetry, producerOf } from "./grpc-sends.js";
-import type { ConsumerRole, Filter, TopicRole } from "./plan.js";
-import { SHORT_DELAY_MS } from "./settings.js";
-import type { Side } from "./side.js";
-import { messageView, numberOf, protoView, timeView } from "./views.js";
+} from "../../../src/protocols/rocketmq/listener/messages.ts";
+import { onBoth } from "../../support/finder/subject.ts";
+import { actAndWatch, arrivals, type Players, type Sighting } from "./arrivals.ts";
+import { grpcSend, LIMITS, openTelemetry, producerOf } from "./grpc-sends.ts";
+import type { ConsumerRole, Filter, TopicRole } from "./plan.ts";
+import { SHORT_DELAY_MS } from "./settings.ts";
+import type { Side } from "./side.ts";
+import { messageView, numberOf, protoView, timeView } from "./views.ts";
 
 /** It outlasts the sequence. */
 export const LONG_INVISIBLE_MS = 3_600_000;

@@ -1,5 +1,5 @@
 /** The differences in the gRPC protocol. */
-import { are, at, endsWith, type Found, messageOf, type Row } from "./row.js";
+import { are, at, endsWith, type Found, messageOf, type Row } from "./row.ts";
 
 const OK = 20_000;
 const INTERNAL_ERROR = 50_001;

@@ -11,16 +11,16 @@ import {
   protoTimeOf,
   type Settings,
   TransactionResolution,
-} from "../../../src/protocols/rocketmq/listener/messages.js";
-import { onBoth } from "../../support/finder/subject.js";
-import { until } from "../../support/until.js";
-import { actAndWatch, arrivals, noteRecall, type Players, RECALLED_DELAY_MS } from "./arrivals.js";
-import type { TopicRole } from "./plan.js";
-import { bodyOf, DELAYS_MS, propertiesOf } from "./remoting-sends.js";
-import { SHORT_DELAY_MS } from "./settings.js";
-import { ANSWER_MS_MAX, answered, type Side } from "./side.js";
-import type { GrpcMessage } from "./step.js";
-import { messageView, numberOf, protoView } from "./views.js";
+} from "../../../src/protocols/rocketmq/listener/messages.ts";
+import { onBoth } from "../../support/finder/subject.ts";
+import { until } from "../../support/until.ts";
+import { actAndWatch, arrivals, noteRecall, type Players, RECALLED_DELAY_MS } from "./arrivals.ts";
+import type { TopicRole } from "./plan.ts";
+import { bodyOf, DELAYS_MS, propertiesOf } from "./remoting-sends.ts";
+import { SHORT_DELAY_MS } from "./settings.ts";
+import { ANSWER_MS_MAX, answered, type Side } from "./side.ts";
+import type { GrpcMessage } from "./step.ts";
+import { messageView, numberOf, protoView } from "./views.ts";
 
 export const LIMITS = { timeoutMs: ANSWER_MS_MAX };
 /** Only repeated in routes. Nothing connects to it. */

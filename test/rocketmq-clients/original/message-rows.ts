@@ -1,9 +1,9 @@
 /** The differences in messages and filters, which both protocols share. */
 import { isDeepStrictEqual } from "node:util";
-import { NO_INTEGER } from "./plan.js";
-import { adds, are, at, endsWith, type Found, lacks, messageOf, propertyOf, type Row } from "./row.js";
-import { BODY_BYTES_MAX } from "./settings.js";
-import type { When } from "./step.js";
+import { NO_INTEGER } from "./plan.ts";
+import { adds, are, at, endsWith, type Found, lacks, messageOf, propertyOf, type Row } from "./row.ts";
+import { BODY_BYTES_MAX } from "./settings.ts";
+import type { When } from "./step.ts";
 
 const DELAY = 3;
 const COMPRESSION_FLAGS = 0x701;

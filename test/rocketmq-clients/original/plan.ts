@@ -1,6 +1,6 @@
 /** What a seed fixes for a whole sequence: its names, its clients and its groups. */
-import type { RemotingOptions } from "../../protocols/rocketmq/support/remoting-client.js";
-import { Dice } from "../../support/finder/dice.js";
+import type { RemotingOptions } from "../../protocols/rocketmq/support/remoting-client.ts";
+import { Dice } from "../../support/finder/dice.ts";
 
 export interface Filter {
   readonly type: "TAG" | "SQL92";

@@ -1,17 +1,17 @@
 /** The steps of Remoting consumers. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { RequestCode } from "../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { parseMessages, type RawFrame } from "../../protocols/rocketmq/support/remoting-frames.js";
-import { pullFrom } from "../../protocols/rocketmq/support/remoting-pulls.js";
-import { onBoth } from "../../support/finder/subject.js";
-import { until } from "../../support/until.js";
-import { actAndWatch, arrivals, type Players, type Sighting } from "./arrivals.js";
-import { EVERYTHING, type Filter } from "./plan.js";
-import { producerData, send, sendView, TO_MAIN } from "./remoting-sends.js";
-import { LONG_LEVEL, SHORT_DELAY_MS } from "./settings.js";
-import type { Side } from "./side.js";
-import type { Facts, Queue, Step } from "./step.js";
-import { frameView, storedView, timeView } from "./views.js";
+import { RequestCode } from "../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { parseMessages, type RawFrame } from "../../protocols/rocketmq/support/remoting-frames.ts";
+import { pullFrom } from "../../protocols/rocketmq/support/remoting-pulls.ts";
+import { onBoth } from "../../support/finder/subject.ts";
+import { until } from "../../support/until.ts";
+import { actAndWatch, arrivals, type Players, type Sighting } from "./arrivals.ts";
+import { EVERYTHING, type Filter } from "./plan.ts";
+import { producerData, send, sendView, TO_MAIN } from "./remoting-sends.ts";
+import { LONG_LEVEL, SHORT_DELAY_MS } from "./settings.ts";
+import type { Side } from "./side.ts";
+import type { Facts, Queue, Step } from "./step.ts";
+import { frameView, storedView, timeView } from "./views.ts";
 
 const LOOKUPS = {
   min: RequestCode.GET_MIN_OFFSET,

@@ -1,6 +1,6 @@
 /** The differences in the Remoting protocol. */
 import { isDeepStrictEqual } from "node:util";
-import { are, at, endsWith, type Found, factsOf, type Row } from "./row.js";
+import { are, at, endsWith, type Found, factsOf, type Row } from "./row.ts";
 
 const isCode = (found: Found): boolean => endsWith(found, "code") && !found.field.includes("status");
 const topicOf = ({ step }: Found): string => ("topic" in step ? step.topic : "");

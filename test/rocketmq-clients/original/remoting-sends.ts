@@ -1,7 +1,7 @@
 /** The steps of Remoting producers. */
 import { deflateSync } from "node:zlib";
-import { RequestCode } from "../../../src/protocols/rocketmq/listener/remoting/command.js";
-import type { RawFields } from "../../protocols/rocketmq/support/remoting-client.js";
+import { RequestCode } from "../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import type { RawFields } from "../../protocols/rocketmq/support/remoting-client.ts";
 import {
   batchBody,
   parseMessages,
@@ -9,14 +9,14 @@ import {
   type RawFrame,
   type RawMessage,
   type Texts,
-} from "../../protocols/rocketmq/support/remoting-frames.js";
-import { onBoth } from "../../support/finder/subject.js";
-import { until } from "../../support/until.js";
-import { actAndWatch, arrivals, noteRecall, type Players, RECALLED_DELAY_MS } from "./arrivals.js";
-import { LONG_LEVEL, SHORT_DELAY_MS } from "./settings.js";
-import { answered, type Side } from "./side.js";
-import type { Delay, RemotingMessage, Sending, When } from "./step.js";
-import { frameView, hostView, offsetIdsView, positionIn, propertiesView, storedView, timeView } from "./views.js";
+} from "../../protocols/rocketmq/support/remoting-frames.ts";
+import { onBoth } from "../../support/finder/subject.ts";
+import { until } from "../../support/until.ts";
+import { actAndWatch, arrivals, noteRecall, type Players, RECALLED_DELAY_MS } from "./arrivals.ts";
+import { LONG_LEVEL, SHORT_DELAY_MS } from "./settings.ts";
+import { answered, type Side } from "./side.ts";
+import type { Delay, RemotingMessage, Sending, When } from "./step.ts";
+import { frameView, hostView, offsetIdsView, positionIn, propertiesView, storedView, timeView } from "./views.ts";
 
 const DAY_MS = 86_400_000;
 export const DELAYS_MS = { past: -60_000, soon: SHORT_DELAY_MS, never: DAY_MS / 2, beyond: 400 * DAY_MS, garbage: 0 };

@@ -1,7 +1,7 @@
 /** What the rows of both protocols share. */
-import type { Difference } from "../../support/finder/difference.js";
-import type { Mismatch } from "../../support/finder/mismatch.js";
-import type { Facts, Step } from "./step.js";
+import type { Difference } from "../../support/finder/difference.ts";
+import type { Mismatch } from "../../support/finder/mismatch.ts";
+import type { Facts, Step } from "./step.ts";
 
 export type Row = Difference<Step>;
 export type Found = Mismatch<Step>;

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { systemClock } from "../../../src/base/system-ports.js";
-import type { Message } from "../../../src/protocols/rocketmq/listener/messages.js";
-import { ResponseCode } from "../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { RawClient } from "../../protocols/rocketmq/support/raw-client.js";
-import type { RawBody, RawFields, RemotingClient } from "../../protocols/rocketmq/support/remoting-client.js";
-import type { RawFrame, RawMessage } from "../../protocols/rocketmq/support/remoting-frames.js";
-import { pullFrom } from "../../protocols/rocketmq/support/remoting-pulls.js";
-import type { Broker } from "./brokers.js";
-import { type ConsumerRole, type Plan, SPREAD_QUEUES, type TopicRole } from "./plan.js";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import type { Message } from "../../../src/protocols/rocketmq/listener/messages.ts";
+import { ResponseCode } from "../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { RawClient } from "../../protocols/rocketmq/support/raw-client.ts";
+import type { RawBody, RawFields, RemotingClient } from "../../protocols/rocketmq/support/remoting-client.ts";
+import type { RawFrame, RawMessage } from "../../protocols/rocketmq/support/remoting-frames.ts";
+import { pullFrom } from "../../protocols/rocketmq/support/remoting-pulls.ts";
+import type { Broker } from "./brokers.ts";
+import { type ConsumerRole, type Plan, SPREAD_QUEUES, type TopicRole } from "./plan.ts";
 
 /** A request that has no answer after this time fails its step. */
 export const ANSWER_MS_MAX = 60_000;

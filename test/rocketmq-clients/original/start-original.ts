@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { Program } from "../../support/outside-clients/program.js";
-import { until } from "../../support/until.js";
-import { startRocketmq } from "../rocketmq-server.js";
-import { BODY_BYTES_MAX, CHECK_MS, DELAY_LEVELS, INVISIBLE_MS_MIN, TIMER_PRECISION_MS } from "./settings.js";
+import { Program } from "../../support/outside-clients/program.ts";
+import { until } from "../../support/until.ts";
+import { startRocketmq } from "../rocketmq-server.ts";
+import { BODY_BYTES_MAX, CHECK_MS, DELAY_LEVELS, INVISIBLE_MS_MIN, TIMER_PRECISION_MS } from "./settings.ts";
 
 export const PORTS = { nameServer: "9876", broker: "10911", proxy: "8081" } as const;
 
@@ -39,7 +39,7 @@ export async function startOriginal(folder: string): Promise<AsyncDisposable> {
     },
     javaFlags: ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"],
   });
-  const script = fileURLToPath(new URL("relay-program.js", import.meta.url));
+  const script = fileURLToPath(new URL("relay-program.ts", import.meta.url));
   const command = [...server.enter, process.execPath, script, folder, ...Object.values(PORTS)];
   const relay = new Program("relay", command, join(folder, "relay.log"), {});
   await until(() => {

@@ -1,5 +1,5 @@
-import type { Texts } from "../../protocols/rocketmq/support/remoting-frames.js";
-import type { ConsumerRole, Filter, TopicRole } from "./plan.js";
+import type { Texts } from "../../protocols/rocketmq/support/remoting-frames.ts";
+import type { ConsumerRole, Filter, TopicRole } from "./plan.ts";
 
 /** `soon` is awaited. `never` lies after the end of the test, and `beyond` after RocketMQ's limit. */
 export type When = "past" | "soon" | "never" | "beyond" | "garbage";

@@ -1,19 +1,19 @@
-import type { Pair } from "../../support/finder/mismatch.js";
-import type { Match, Subject } from "../../support/finder/subject.js";
-import { onBoth } from "../../support/finder/subject.js";
-import { until } from "../../support/until.js";
-import { actAndWatch, arrivals, type Game, type Players } from "./arrivals.js";
-import type { Broker } from "./brokers.js";
-import { ROWS } from "./differences.js";
-import { drawStep } from "./draw-step.js";
-import { GRPC_CONSUMERS, receiver } from "./grpc-consumers.js";
-import { GRPC_SENDS } from "./grpc-sends.js";
-import { planOf } from "./plan.js";
-import { REMOTING_CONSUMERS } from "./remoting-consumers.js";
-import { REMOTING_SENDS } from "./remoting-sends.js";
-import { SHORT_DELAY_MS } from "./settings.js";
-import { Side } from "./side.js";
-import type { Kind, Step } from "./step.js";
+import type { Pair } from "../../support/finder/mismatch.ts";
+import type { Match, Subject } from "../../support/finder/subject.ts";
+import { onBoth } from "../../support/finder/subject.ts";
+import { until } from "../../support/until.ts";
+import { actAndWatch, arrivals, type Game, type Players } from "./arrivals.ts";
+import type { Broker } from "./brokers.ts";
+import { ROWS } from "./differences.ts";
+import { drawStep } from "./draw-step.ts";
+import { GRPC_CONSUMERS, receiver } from "./grpc-consumers.ts";
+import { GRPC_SENDS } from "./grpc-sends.ts";
+import { planOf } from "./plan.ts";
+import { REMOTING_CONSUMERS } from "./remoting-consumers.ts";
+import { REMOTING_SENDS } from "./remoting-sends.ts";
+import { SHORT_DELAY_MS } from "./settings.ts";
+import { Side } from "./side.ts";
+import type { Kind, Step } from "./step.ts";
 
 const STEPS = 30;
 

@@ -1,11 +1,11 @@
 /** Turns answers and messages into plain objects, in which generated ids, times and ports have become their roles. */
 import { hash } from "node:crypto";
 import { unzipSync } from "node:zlib";
-import { type Message, msOf, type ProtoTime } from "../../../src/protocols/rocketmq/listener/messages.js";
-import { ResponseCode } from "../../../src/protocols/rocketmq/listener/remoting/command.js";
-import type { RawFrame, RawMessage, Texts } from "../../protocols/rocketmq/support/remoting-frames.js";
-import type { TopicRole } from "./plan.js";
-import type { Side } from "./side.js";
+import { type Message, msOf, type ProtoTime } from "../../../src/protocols/rocketmq/listener/messages.ts";
+import { ResponseCode } from "../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import type { RawFrame, RawMessage, Texts } from "../../protocols/rocketmq/support/remoting-frames.ts";
+import type { TopicRole } from "./plan.ts";
+import type { Side } from "./side.ts";
 
 type Fields = Record<string, unknown>;
 

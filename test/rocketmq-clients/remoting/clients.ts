@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { goDriver, type Installation, mavenJars } from "../../support/outside-clients/installation.js";
-import { javaCommand } from "../../support/outside-clients/start-java.js";
-import { sourceOf } from "../source-of.js";
+import { goDriver, type Installation, mavenJars } from "../../support/outside-clients/installation.ts";
+import { javaCommand } from "../../support/outside-clients/start-java.ts";
+import { sourceOf } from "../source-of.ts";
 
 const POM = sourceOf("remoting/java/pom.xml");
 const JAVA_DRIVER = sourceOf("remoting/java/RemotingDriver.java");

@@ -1,15 +1,15 @@
 /** Runs the scenarios of the Remoting clients on one broker. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { chosen, ROUNDS, sideBySide } from "../side-by-side.js";
-import type { RemotingClient } from "./clients.js";
-import { REMOTING_DIFFERENCES } from "./differences.js";
-import type { RemotingDriver, Target } from "./driver.js";
-import { CONNECTING } from "./scenarios/connecting.js";
-import { CONSUMING } from "./scenarios/consuming.js";
-import { FAILING } from "./scenarios/failing.js";
-import { PULLING } from "./scenarios/pulling.js";
-import type { Scenario } from "./scenarios/scenario.js";
-import { SENDING } from "./scenarios/sending.js";
+import { chosen, ROUNDS, sideBySide } from "../side-by-side.ts";
+import type { RemotingClient } from "./clients.ts";
+import { REMOTING_DIFFERENCES } from "./differences.ts";
+import type { RemotingDriver, Target } from "./driver.ts";
+import { CONNECTING } from "./scenarios/connecting.ts";
+import { CONSUMING } from "./scenarios/consuming.ts";
+import { FAILING } from "./scenarios/failing.ts";
+import { PULLING } from "./scenarios/pulling.ts";
+import type { Scenario } from "./scenarios/scenario.ts";
+import { SENDING } from "./scenarios/sending.ts";
 
 /** The scenarios that wait longest come first. */
 const SCENARIOS = chosen({ ...FAILING, ...CONSUMING, ...CONNECTING, ...SENDING, ...PULLING });

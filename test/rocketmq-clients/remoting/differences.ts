@@ -1,5 +1,5 @@
-import type { Difference } from "../differences.js";
-import { REMOTING_ROWS } from "../original/remoting-rows.js";
+import type { Difference } from "../differences.ts";
+import { REMOTING_ROWS } from "../original/remoting-rows.ts";
 
 /** The results of the scenarios that the listed differences change. */
 export const REMOTING_DIFFERENCES: readonly Difference[] = [

@@ -1,6 +1,6 @@
 /** The calls of a Remoting client. */
-import { type Callback, CLIENT_TIMEOUT_MS, ClientError, DriverProcess } from "../driver-process.js";
-import type { AccessKey } from "../rocketmq-server.js";
+import { type Callback, CLIENT_TIMEOUT_MS, ClientError, DriverProcess } from "../driver-process.ts";
+import type { AccessKey } from "../rocketmq-server.ts";
 
 export type Outcome = "COMMIT" | "ROLLBACK" | "UNKNOWN";
 

@@ -1,9 +1,9 @@
 /** Runs the Java programs of docs/move-in/rocketmq.md. The page leaves out their imports and their main methods. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Guide } from "../../support/guide.js";
-import { ClientStage, stageTests } from "../../support/outside-clients/client-stage.js";
-import { startJava } from "../../support/outside-clients/start-java.js";
+import { Guide } from "../../support/guide.ts";
+import { ClientStage, stageTests } from "../../support/outside-clients/client-stage.ts";
+import { startJava } from "../../support/outside-clients/start-java.ts";
 
 const NAME_SERVERS = "127.0.0.1:9876;127.0.0.1:9877;127.0.0.1:9878";
 /** `quire dev` has this setting. */

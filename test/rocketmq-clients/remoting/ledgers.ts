@@ -1,10 +1,10 @@
 /** A producer and consumers for each kind of message, and what the broker owes them. Bodies are rising numbers. */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { CLOCK_LAG_MS } from "../clock-lag.js";
-import { ClientError } from "../driver-process.js";
-import { ascending, type Ledger } from "../ledgers.js";
-import type { Outcome, Outgoing, Producer, Received, RemotingDriver, Target } from "./driver.js";
+import { CLOCK_LAG_MS } from "../clock-lag.ts";
+import { ClientError } from "../driver-process.ts";
+import { ascending, type Ledger } from "../ledgers.ts";
+import type { Outcome, Outgoing, Producer, Received, RemotingDriver, Target } from "./driver.ts";
 
 export const QUEUES = 3;
 /** An orderly listener takes this long, so that a second consumer of its queue would overlap with it. */

@@ -1,15 +1,15 @@
 /** The tests of one Remoting client against Quire. */
 import { test } from "node:test";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { ClientStage, stageTests } from "../../support/outside-clients/client-stage.js";
-import { WAIT_MS_MAX } from "../../support/until.js";
-import { withSecuredCluster } from "../../support/with-secured-cluster.js";
-import { createKey, PLAIN_LOGINS, QUICK_CHECKS } from "../quire-tests.js";
-import { type RemotingClient, remotingCommand } from "./clients.js";
-import { compareRemoting, type RemotingPlan } from "./compare.js";
-import { RemotingDriver } from "./driver.js";
-import { startLoadBalancer } from "./load-balancer.js";
-import { surviveRemoting } from "./survive.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { ClientStage, stageTests } from "../../support/outside-clients/client-stage.ts";
+import { WAIT_MS_MAX } from "../../support/until.ts";
+import { withSecuredCluster } from "../../support/with-secured-cluster.ts";
+import { createKey, PLAIN_LOGINS, QUICK_CHECKS } from "../quire-tests.ts";
+import { type RemotingClient, remotingCommand } from "./clients.ts";
+import { compareRemoting, type RemotingPlan } from "./compare.ts";
+import { RemotingDriver } from "./driver.ts";
+import { startLoadBalancer } from "./load-balancer.ts";
+import { surviveRemoting } from "./survive.ts";
 
 const stageTest = stageTests("rocketmq-remoting", (secured, addresses) =>
   Object.assign(new ClientStage(secured), { nameServers: addresses.join(";") }),

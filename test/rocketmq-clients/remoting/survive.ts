@@ -1,10 +1,10 @@
 /** Sends and consumes each kind of message while the brokers are killed, and then checks the ledgers. */
-import type { ClientStage } from "../../support/outside-clients/client-stage.js";
-import { WAIT_MS_MAX } from "../../support/until.js";
-import { ClientError } from "../driver-process.js";
-import { audit, repeat, untilProgress } from "../survive.js";
-import type { RemotingDriver } from "./driver.js";
-import { QUEUES, REMOTING_LEDGERS, type RemotingLedger } from "./ledgers.js";
+import type { ClientStage } from "../../support/outside-clients/client-stage.ts";
+import { WAIT_MS_MAX } from "../../support/until.ts";
+import { ClientError } from "../driver-process.ts";
+import { audit, repeat, untilProgress } from "../survive.ts";
+import type { RemotingDriver } from "./driver.ts";
+import { QUEUES, REMOTING_LEDGERS, type RemotingLedger } from "./ledgers.ts";
 
 const SEND_PAUSE_MS = 250;
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { consumeLimits } from "../../../src/protocols/rocketmq/listener/consume/consume-limits.js";
-import { until } from "../../support/until.js";
-import type { Driver, Received, Target } from "../driver.js";
-import { LONG_SECONDS, next, outcomeOf, type Scenario } from "./scenario.js";
+import { consumeLimits } from "../../../src/protocols/rocketmq/listener/consume/consume-limits.ts";
+import { until } from "../../support/until.ts";
+import type { Driver, Received, Target } from "../driver.ts";
+import { LONG_SECONDS, next, outcomeOf, type Scenario } from "./scenario.ts";
 
 const RETRY = { attempts: 3, delayMs: 1_000 };
 const POISON = { body: "poison", tag: "Bad", properties: { n: "1" } };

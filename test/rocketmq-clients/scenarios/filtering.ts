@@ -1,6 +1,6 @@
-import { until } from "../../support/until.js";
-import type { Outgoing } from "../driver.js";
-import { outcomeOf, type Scenario } from "./scenario.js";
+import { until } from "../../support/until.ts";
+import type { Outgoing } from "../driver.ts";
+import { outcomeOf, type Scenario } from "./scenario.ts";
 
 const MESSAGES: readonly Outgoing[] = [
   { body: "a", tag: "A", properties: { n: "1", city: "Oslo", ok: "true" } },

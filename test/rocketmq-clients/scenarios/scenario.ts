@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { until } from "../../support/until.js";
-import type { Driver, Received, SimpleConsumer, Target } from "../driver.js";
-import { ClientError } from "../driver-process.js";
-import type { GroupPlan, TopicPlan } from "../rocketmq-server.js";
+import { until } from "../../support/until.ts";
+import type { Driver, Received, SimpleConsumer, Target } from "../driver.ts";
+import { ClientError } from "../driver-process.ts";
+import type { GroupPlan, TopicPlan } from "../rocketmq-server.ts";
 
 export type Facts = Readonly<Record<string, unknown>>;
 

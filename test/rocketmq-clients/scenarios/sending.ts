@@ -1,6 +1,6 @@
-import { until } from "../../support/until.js";
-import type { Received } from "../driver.js";
-import { bodiesOf, drain, inSeconds, LONG_SECONDS, next, outcomeOf, type Scenario } from "./scenario.js";
+import { until } from "../../support/until.ts";
+import type { Received } from "../driver.ts";
+import { bodiesOf, drain, inSeconds, LONG_SECONDS, next, outcomeOf, type Scenario } from "./scenario.ts";
 
 const ALL_BYTES = String.fromCharCode(...Array(256).keys());
 const LABELS = { tag: "Paid", keys: ["k1", "k2"], properties: { city: "Zürich 東京", n: "1" } };

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { machineOf } from "../../../src/core/cluster/failure-domains.js";
-import { resolve } from "../../../src/node/settings.js";
-import { kafkaConfig } from "../../../src/protocols/kafka/model/kafka-settings.js";
-import { machineBrokers } from "../../../src/server/config/machine-brokers.js";
-import { node } from "../../core/cluster/examples.js";
+import { machineOf } from "../../../src/core/cluster/failure-domains.ts";
+import { resolve } from "../../../src/node/settings.ts";
+import { kafkaConfig } from "../../../src/protocols/kafka/model/kafka-settings.ts";
+import { machineBrokers } from "../../../src/server/config/machine-brokers.ts";
+import { node } from "../../core/cluster/examples.ts";
 
 const configOf = (content: object) => resolve({ file: { name: "quire.yaml", content } }).config;
 

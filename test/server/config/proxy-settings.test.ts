@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { resolve } from "../../../src/node/settings.js";
-import { balancersOf } from "../../../src/server/config/ports-of.js";
+import { resolve } from "../../../src/node/settings.ts";
+import { balancersOf } from "../../../src/server/config/ports-of.ts";
 
 const configOf = (proxy: object) => resolve({ file: { name: "quire.yaml", content: { proxy } } }).config;
 const addresses = ["10.0.0.0/24"];

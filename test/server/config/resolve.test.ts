@@ -4,16 +4,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import iconv from "iconv-lite";
-import { QuireError } from "../../../src/base/errors.js";
-import { limits, MIB } from "../../../src/base/limits.js";
-import { formatBytes, formatDuration } from "../../../src/base/text/exact-units.js";
-import { parseBytes, parseDuration } from "../../../src/base/text/parse-units.js";
-import { suggest } from "../../../src/base/text/suggest.js";
-import { checkEnvironment, resolve, settingNames, settings, show } from "../../../src/node/settings.js";
-import { readSettingsFile } from "../../../src/server/config/read-file.js";
-import { isServiceVariable, type Sources, settingValue } from "../../../src/server/config/resolve.js";
-import { coreSettings, flagOf, variableOf } from "../../../src/server/config/settings.js";
-import * as fc from "../../support/fast-check.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { limits, MIB } from "../../../src/base/limits.ts";
+import { formatBytes, formatDuration } from "../../../src/base/text/exact-units.ts";
+import { parseBytes, parseDuration } from "../../../src/base/text/parse-units.ts";
+import { suggest } from "../../../src/base/text/suggest.ts";
+import { checkEnvironment, resolve, settingNames, settings, show } from "../../../src/node/settings.ts";
+import { readSettingsFile } from "../../../src/server/config/read-file.ts";
+import { isServiceVariable, type Sources, settingValue } from "../../../src/server/config/resolve.ts";
+import { coreSettings, flagOf, variableOf } from "../../../src/server/config/settings.ts";
+import * as fc from "../../support/fast-check.ts";
 
 const file = (content: unknown): Sources => ({ file: { name: "quire.yaml", content } });
 const refusal = (sources: Sources): string => {

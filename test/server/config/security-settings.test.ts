@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { resolve } from "../../../src/node/settings.js";
-import { exposureOf } from "../../../src/server/config/exposure.js";
-import type { Config } from "../../../src/server/config/settings.js";
+import { resolve } from "../../../src/node/settings.ts";
+import { exposureOf } from "../../../src/server/config/exposure.ts";
+import type { Config } from "../../../src/server/config/settings.ts";
 
 const configOf = (content: object): Config => resolve({ file: { name: "quire.yaml", content } }).config;
 const tls = { certFile: "broker.crt", keyFile: "broker.key", caFile: "ca.crt" };

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { readProfile } from "../../../src/cli/access/profile.js";
-import { resolve } from "../../../src/node/settings.js";
-import { readSettingsFile } from "../../../src/server/config/read-file.js";
-import { DEEP_JSON, HUGE_TEXT } from "../../support/extreme-values.js";
+import { readProfile } from "../../../src/cli/access/profile.ts";
+import { resolve } from "../../../src/node/settings.ts";
+import { readSettingsFile } from "../../../src/server/config/read-file.ts";
+import { DEEP_JSON, HUGE_TEXT } from "../../support/extreme-values.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quire-yaml-"));
 after(() => rmSync(folder, { recursive: true }));

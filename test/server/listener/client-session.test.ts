@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import type { ClientGuards } from "../../../src/server/listener/client-guards.js";
-import { ClientSession } from "../../../src/server/listener/client-session.js";
-import { PLAINTEXT } from "../../../src/wire/tls/connection-security.js";
-import { settle } from "../../support/fake-clock.js";
-import { NO_LIMITS } from "../../support/quotas.js";
-import { guardsFixture, MESSAGES } from "./guards-fixture.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import type { ClientGuards } from "../../../src/server/listener/client-guards.ts";
+import { ClientSession } from "../../../src/server/listener/client-session.ts";
+import { PLAINTEXT } from "../../../src/wire/tls/connection-security.ts";
+import { settle } from "../../support/fake-clock.ts";
+import { NO_LIMITS } from "../../support/quotas.ts";
+import { guardsFixture, MESSAGES } from "./guards-fixture.ts";
 
 const REQUEST = { clientId: "app", timeoutMs: 1_000 };
 const STREAM = { clientId: "app", timeoutMs: Number.POSITIVE_INFINITY };

@@ -2,20 +2,20 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { ClientSession } from "../../../src/server/listener/client-session.js";
-import type { AcceptedSocket } from "../../../src/server/listener/listener.js";
-import type { FleetSettings, ListenerLimits } from "../../../src/server/listener/listener-limits.js";
-import type { ByteSocket, ListenOptions } from "../../../src/server/listener/socket-port.js";
-import { SocketServer } from "../../../src/server/listener/socket-server.js";
-import { PLAINTEXT } from "../../../src/wire/tls/connection-security.js";
-import { settle } from "../../support/fake-clock.js";
-import { immediateLane } from "../../support/immediate-lane.js";
-import { NO_LIMITS } from "../../support/quotas.js";
-import { recordingLogger } from "../../support/recording-logger.js";
-import { until } from "../../support/until.js";
-import { connection, password } from "../security/logins/login-fixture.js";
-import { guardsFixture, MESSAGES } from "./guards-fixture.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { ClientSession } from "../../../src/server/listener/client-session.ts";
+import type { AcceptedSocket } from "../../../src/server/listener/listener.ts";
+import type { FleetSettings, ListenerLimits } from "../../../src/server/listener/listener-limits.ts";
+import type { ByteSocket, ListenOptions } from "../../../src/server/listener/socket-port.ts";
+import { SocketServer } from "../../../src/server/listener/socket-server.ts";
+import { PLAINTEXT } from "../../../src/wire/tls/connection-security.ts";
+import { settle } from "../../support/fake-clock.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
+import { NO_LIMITS } from "../../support/quotas.ts";
+import { recordingLogger } from "../../support/recording-logger.ts";
+import { until } from "../../support/until.ts";
+import { connection, password } from "../security/logins/login-fixture.ts";
+import { guardsFixture, MESSAGES } from "./guards-fixture.ts";
 
 const LASTING = { clientId: "c1", timeoutMs: Number.POSITIVE_INFINITY };
 

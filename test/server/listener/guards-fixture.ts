@@ -1,12 +1,12 @@
-import { Scheduler } from "../../../src/base/scheduler/scheduler.js";
-import type { ClientGuards } from "../../../src/server/listener/client-guards.js";
-import { ConnectionRegistry } from "../../../src/server/listener/connections/connection-registry.js";
-import type { AuditEvent } from "../../../src/server/security/audit.js";
-import { Authorizer } from "../../../src/server/security/authorizer.js";
-import { Quotas } from "../../../src/server/security/quotas/quotas.js";
-import { immediateLane } from "../../support/immediate-lane.js";
-import { recordingLogger } from "../../support/recording-logger.js";
-import { LoginFixture } from "../security/logins/login-fixture.js";
+import { Scheduler } from "../../../src/base/scheduler/scheduler.ts";
+import type { ClientGuards } from "../../../src/server/listener/client-guards.ts";
+import { ConnectionRegistry } from "../../../src/server/listener/connections/connection-registry.ts";
+import type { AuditEvent } from "../../../src/server/security/audit.ts";
+import { Authorizer } from "../../../src/server/security/authorizer.ts";
+import { Quotas } from "../../../src/server/security/quotas/quotas.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
+import { recordingLogger } from "../../support/recording-logger.ts";
+import { LoginFixture } from "../security/logins/login-fixture.ts";
 
 export const MESSAGES = { credentialsRequired: "log in first", encryptionRequired: "use TLS" };
 

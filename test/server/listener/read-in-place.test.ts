@@ -3,11 +3,11 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import { readInPlace } from "../../../src/server/listener/read-in-place.js";
-import { RequestBudget } from "../../../src/server/listener/request-budget.js";
-import { RequestReader } from "../../../src/server/listener/request-reader.js";
-import { until } from "../../core/links/peer-harness.js";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import { readInPlace } from "../../../src/server/listener/read-in-place.ts";
+import { RequestBudget } from "../../../src/server/listener/request-budget.ts";
+import { RequestReader } from "../../../src/server/listener/request-reader.ts";
+import { until } from "../../core/links/peer-harness.ts";
 
 function framed(body: Buffer): Buffer {
   const length = Buffer.alloc(4);

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import { RequestBudget } from "../../../src/server/listener/request-budget.js";
-import { RequestReader } from "../../../src/server/listener/request-reader.js";
-import * as fc from "../../support/fast-check.js";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import { RequestBudget } from "../../../src/server/listener/request-budget.ts";
+import { RequestReader } from "../../../src/server/listener/request-reader.ts";
+import * as fc from "../../support/fast-check.ts";
 
 function framed(body: Buffer): Buffer {
   const length = Buffer.alloc(4);

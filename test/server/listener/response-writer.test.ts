@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { Writable } from "node:stream";
 import { test } from "node:test";
-import { ResponseWriter } from "../../../src/server/listener/response-writer.js";
-import type { ByteSocket } from "../../../src/server/listener/socket-port.js";
-import { settle } from "../../support/fake-clock.js";
+import { ResponseWriter } from "../../../src/server/listener/response-writer.ts";
+import type { ByteSocket } from "../../../src/server/listener/socket-port.ts";
+import { settle } from "../../support/fake-clock.ts";
 
 test("a lone response leaves at once, and the responses of one turn leave together and in order", async () => {
   const writes: string[] = [];

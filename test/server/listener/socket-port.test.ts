@@ -4,12 +4,12 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
-import { splitAddress } from "../../../src/base/address.js";
-import { MIB } from "../../../src/base/limits.js";
-import { listenNodeSockets } from "../../../src/server/listener/node-sockets.js";
-import type { ByteSocket, ListenSockets, Peer } from "../../../src/server/listener/socket-port.js";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { TestNetwork } from "../../simulation/network/test-network.js";
+import { splitAddress } from "../../../src/base/address.ts";
+import { MIB } from "../../../src/base/limits.ts";
+import { listenNodeSockets } from "../../../src/server/listener/node-sockets.ts";
+import type { ByteSocket, ListenSockets, Peer } from "../../../src/server/listener/socket-port.ts";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { TestNetwork } from "../../simulation/network/test-network.ts";
 
 interface Network {
   readonly address: string;

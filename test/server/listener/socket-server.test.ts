@@ -2,15 +2,15 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ClientSession } from "../../../src/server/listener/client-session.js";
-import type { AcceptedSocket, SocketProtocol } from "../../../src/server/listener/listener.js";
-import type { ListenerLimits } from "../../../src/server/listener/listener-limits.js";
-import type { ByteSocket } from "../../../src/server/listener/socket-port.js";
-import { SocketServer } from "../../../src/server/listener/socket-server.js";
-import { TestNetwork } from "../../simulation/network/test-network.js";
-import { immediateLane } from "../../support/immediate-lane.js";
-import { recordingLogger } from "../../support/recording-logger.js";
-import { guardsFixture, MESSAGES } from "./guards-fixture.js";
+import { ClientSession } from "../../../src/server/listener/client-session.ts";
+import type { AcceptedSocket, SocketProtocol } from "../../../src/server/listener/listener.ts";
+import type { ListenerLimits } from "../../../src/server/listener/listener-limits.ts";
+import type { ByteSocket } from "../../../src/server/listener/socket-port.ts";
+import { SocketServer } from "../../../src/server/listener/socket-server.ts";
+import { TestNetwork } from "../../simulation/network/test-network.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
+import { recordingLogger } from "../../support/recording-logger.ts";
+import { guardsFixture, MESSAGES } from "./guards-fixture.ts";
 
 async function scene(limits: Partial<ListenerLimits> = {}) {
   const net = new TestNetwork();

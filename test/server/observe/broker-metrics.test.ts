@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BrokerMetrics } from "../../../src/server/observe/broker-metrics.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import { BrokerMetrics } from "../../../src/server/observe/broker-metrics.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 /** The labels and numbers of the collected metrics that have a series. */
 async function valuesOf(metrics: BrokerMetrics): Promise<Record<string, readonly (readonly (string | number)[])[]>> {

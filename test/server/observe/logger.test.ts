@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { PassThrough } from "node:stream";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { MIB } from "../../../src/base/limits.js";
-import { describeError } from "../../../src/server/observe/describe-error.js";
-import { createLogger, type LoggerOptions } from "../../../src/server/observe/logger.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { MIB } from "../../../src/base/limits.ts";
+import { describeError } from "../../../src/server/observe/describe-error.ts";
+import { createLogger, type LoggerOptions } from "../../../src/server/observe/logger.ts";
 
 /** The lines that a logger has written when its calls return. */
 function written(

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { installedMetrics as metrics } from "../../../src/installed/metrics.js";
-import type { MetricFamily } from "../../../src/server/observe/metric-family.js";
-import { formatMetrics, type MetricsFormat } from "../../../src/server/observe/metrics-text.js";
-import { withoutPrometheus } from "../../deploy/promtool.js";
+import { installedMetrics as metrics } from "../../../src/installed/metrics.ts";
+import type { MetricFamily } from "../../../src/server/observe/metric-family.ts";
+import { formatMetrics, type MetricsFormat } from "../../../src/server/observe/metrics-text.ts";
+import { withoutPrometheus } from "../../deploy/promtool.ts";
 
 const shared = { help: "Help.", labels: [], buckets: [], labelValues: [] };
 const families: readonly MetricFamily[] = [

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { noOpMetrics, silentLogger } from "../../../src/base/ports.js";
-import { closeReports } from "../../../src/server/listener/close-reports.js";
-import type { ListenerPort } from "../../../src/server/listener/listener.js";
-import { StuckClients } from "../../../src/server/observe/stuck-clients.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { noOpMetrics, silentLogger } from "../../../src/base/ports.ts";
+import { closeReports } from "../../../src/server/listener/close-reports.ts";
+import type { ListenerPort } from "../../../src/server/listener/listener.ts";
+import { StuckClients } from "../../../src/server/observe/stuck-clients.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 function setUp() {
   const clock = new FakeClock();

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { CallContext } from "../../../src/base/call-context.js";
-import { features } from "../../../src/base/feature-level.js";
-import { leaderUnknown } from "../../../src/base/refusals.js";
-import { holdProcess } from "../../../src/base/system-ports.js";
-import type { AccessCommand } from "../../../src/core/cluster/access-info.js";
-import { changeAccess } from "../../../src/server/routing/access.js";
-import { settle } from "../../support/fake-clock.js";
-import { refusal } from "../../support/refusals.js";
-import { linkBrokers } from "./linked-brokers.js";
+import type { CallContext } from "../../../src/base/call-context.ts";
+import { features } from "../../../src/base/feature-level.ts";
+import { leaderUnknown } from "../../../src/base/refusals.ts";
+import { holdProcess } from "../../../src/base/system-ports.ts";
+import type { AccessCommand } from "../../../src/core/cluster/access-info.ts";
+import { changeAccess } from "../../../src/server/routing/access.ts";
+import { settle } from "../../support/fake-clock.ts";
+import { refusal } from "../../support/refusals.ts";
+import { linkBrokers } from "./linked-brokers.ts";
 
 const command: AccessCommand = { kind: "set-user", user: "alice" };
 const call: CallContext = {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { awaitView } from "../../../src/server/routing/await-view.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { FakeView } from "../../support/fake-view.js";
+import { awaitView } from "../../../src/server/routing/await-view.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { FakeView } from "../../support/fake-view.ts";
 
 test("a request whose caller has given up does not wait for the cluster view", async () => {
   const clock = new FakeClock();

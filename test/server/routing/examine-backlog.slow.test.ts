@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startMemoryCluster } from "../../support/memory-cluster.js";
+import { startMemoryCluster } from "../../support/memory-cluster.ts";
 
 test("the problem of a group that one key slows down leads to a record of that key, and does not contain it", async (t) => {
   const { cluster, quire } = await startMemoryCluster();

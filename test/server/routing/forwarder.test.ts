@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ownCall } from "../../../src/base/call-context.js";
-import { QuireError } from "../../../src/base/errors.js";
-import { nodeId } from "../../../src/base/ids.js";
-import { NoAnswerError } from "../../../src/base/no-answer-error.js";
-import type { TopicPartition } from "../../../src/core/cluster/view.js";
-import { Forwarder } from "../../../src/server/routing/forwarder.js";
-import type { ConnectBroker, RemoteBroker } from "../../../src/server/routing/remote-broker.js";
-import { TopicLookup } from "../../../src/server/routing/topic-lookup.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
-import { FakeView } from "../../support/fake-view.js";
+import { ownCall } from "../../../src/base/call-context.ts";
+import { QuireError } from "../../../src/base/errors.ts";
+import { nodeId } from "../../../src/base/ids.ts";
+import { NoAnswerError } from "../../../src/base/no-answer-error.ts";
+import type { TopicPartition } from "../../../src/core/cluster/view.ts";
+import { Forwarder } from "../../../src/server/routing/forwarder.ts";
+import type { ConnectBroker, RemoteBroker } from "../../../src/server/routing/remote-broker.ts";
+import { TopicLookup } from "../../../src/server/routing/topic-lookup.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
+import { FakeView } from "../../support/fake-view.ts";
 
 /**
  * Broker 1 gets a request for eight partitions. It leads partitions 0 and 1, broker 2 leads 2 to 5, and broker 3 leads

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { lostIncarnation } from "../../../src/core/cluster/lost-broker.js";
-import { createInternalTopic } from "../../../src/server/routing/internal-topics.js";
-import type { Routing } from "../../../src/server/routing/routing.js";
+import { lostIncarnation } from "../../../src/core/cluster/lost-broker.ts";
+import { createInternalTopic } from "../../../src/server/routing/internal-topics.ts";
+import type { Routing } from "../../../src/server/routing/routing.ts";
 
 async function replicasWith(incarnations: readonly string[]): Promise<number | undefined> {
   const brokers = incarnations.map((incarnation, at) => ({ nodeId: at + 1, incarnation }));

@@ -7,8 +7,8 @@ import {
   produceService,
   queueService,
   transactionService,
-} from "../../../src/wire/services.js";
-import { startLaggingBroker } from "./lagging-broker.js";
+} from "../../../src/wire/services.ts";
+import { startLaggingBroker } from "./lagging-broker.ts";
 
 const grow = { topic: { name: "orders", partitions: 2 }, updateMask: { paths: ["partitions"] } };
 const queue = { topic: "orders", group: "mail" };

@@ -1,11 +1,11 @@
 import type { TestContext } from "node:test";
-import { hostOf } from "../../../src/testing/broker-configs.js";
-import { SimNetwork } from "../../../src/testing/network/sim-network.js";
-import { startTestCluster } from "../../../src/testing/start-test-cluster.js";
-import { callUnary } from "../../../src/wire/call.js";
-import type { Init } from "../../../src/wire/messages/messages.js";
-import type { UnaryMethod } from "../../../src/wire/method.js";
-import { clusterService, operationsService } from "../../../src/wire/services.js";
+import { hostOf } from "../../../src/testing/broker-configs.ts";
+import { SimNetwork } from "../../../src/testing/network/sim-network.ts";
+import { startTestCluster } from "../../../src/testing/start-test-cluster.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import type { Init } from "../../../src/wire/messages/messages.ts";
+import type { UnaryMethod } from "../../../src/wire/method.ts";
+import { clusterService, operationsService } from "../../../src/wire/services.ts";
 
 const LAG_MS = 300;
 const DRAINED = 2;

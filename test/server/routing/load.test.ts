@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ownCall } from "../../../src/base/call-context.js";
-import { QuireError } from "../../../src/base/errors.js";
-import type { LoadSource } from "../../../src/client/index.js";
-import { clusterLoad, type LoadRouting } from "../../../src/server/routing/load.js";
+import { ownCall } from "../../../src/base/call-context.ts";
+import { QuireError } from "../../../src/base/errors.ts";
+import type { LoadSource } from "../../../src/client/index.ts";
+import { clusterLoad, type LoadRouting } from "../../../src/server/routing/load.ts";
 
 const user = (name: string, busy: number): LoadSource => ({ kind: "user", name, busy, operations: 1, waiting: 0.25 });
 

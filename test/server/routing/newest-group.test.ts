@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { ownCall } from "../../../src/base/call-context.js";
-import { QuireError } from "../../../src/base/errors.js";
-import { features } from "../../../src/base/feature-level.js";
-import { offset, replicaSetId } from "../../../src/base/ids.js";
-import { holdProcess } from "../../../src/base/system-ports.js";
-import { describeGroup, firstPlace } from "../../../src/server/routing/describe-group.js";
-import { showsVersion } from "../../../src/server/routing/newest-group.js";
-import { resetOffsets } from "../../../src/server/routing/reset-offsets.js";
-import { addProgress } from "../../../src/server/routing/transactions/add-progress.js";
-import { FakeGroupsView } from "../../support/fake-groups-view.js";
-import { until } from "../../support/until.js";
-import { linkBrokers } from "./linked-brokers.js";
+import { ownCall } from "../../../src/base/call-context.ts";
+import { QuireError } from "../../../src/base/errors.ts";
+import { features } from "../../../src/base/feature-level.ts";
+import { offset, replicaSetId } from "../../../src/base/ids.ts";
+import { holdProcess } from "../../../src/base/system-ports.ts";
+import { describeGroup, firstPlace } from "../../../src/server/routing/describe-group.ts";
+import { showsVersion } from "../../../src/server/routing/newest-group.ts";
+import { resetOffsets } from "../../../src/server/routing/reset-offsets.ts";
+import { addProgress } from "../../../src/server/routing/transactions/add-progress.ts";
+import { FakeGroupsView } from "../../support/fake-groups-view.ts";
+import { until } from "../../support/until.ts";
+import { linkBrokers } from "./linked-brokers.ts";
 
 const context = () => ownCall(() => 60_000);
 const reset = {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId } from "../../../src/base/ids.js";
-import type { MoveProgress } from "../../../src/core/cluster/move-info.js";
-import type { ClusterView, TopicPartition } from "../../../src/core/cluster/view.js";
-import { cancelMoves, movePage } from "../../../src/server/routing/operations/moves.js";
-import type { OperationsAdmin } from "../../../src/server/routing/operations/operations-admin.js";
-import { setBrokerState } from "../../../src/server/routing/operations/set-broker-state.js";
-import { noOperationsAdmin } from "../../support/no-operations.js";
+import { nodeId } from "../../../src/base/ids.ts";
+import type { MoveProgress } from "../../../src/core/cluster/move-info.ts";
+import type { ClusterView, TopicPartition } from "../../../src/core/cluster/view.ts";
+import { cancelMoves, movePage } from "../../../src/server/routing/operations/moves.ts";
+import type { OperationsAdmin } from "../../../src/server/routing/operations/operations-admin.ts";
+import { setBrokerState } from "../../../src/server/routing/operations/set-broker-state.ts";
+import { noOperationsAdmin } from "../../support/no-operations.ts";
 
 const move = (topic: string, partition: number, from: number, to: number): MoveProgress => ({
   ...{ topic, partition, present: [nodeId(from), nodeId(9)], target: [nodeId(to), nodeId(9)] },

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { isAtLimit } from "../../../src/base/retry.js";
-import { fromOutcome, toOutcome } from "../../../src/server/routing/peer-outcome.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { isAtLimit } from "../../../src/base/retry.ts";
+import { fromOutcome, toOutcome } from "../../../src/server/routing/peer-outcome.ts";
 
 test("a limit that clears by itself is still worth waiting for after another broker has passed its refusal on", () => {
   const forwarded = (options: { retryAfterMs?: number }) =>

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { term } from "../../../src/base/ids.js";
-import type { ProduceRequest } from "../../../src/core/broker/data-plane-port.js";
-import { RUNS_KEPT, Runs } from "../../../src/server/routing/runs.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { term } from "../../../src/base/ids.ts";
+import type { ProduceRequest } from "../../../src/core/broker/data-plane-port.ts";
+import { RUNS_KEPT, Runs } from "../../../src/server/routing/runs.ts";
 
 const requestFor = (topic: string) => ({ topic, partition: 0 }) as ProduceRequest;
 

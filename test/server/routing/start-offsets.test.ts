@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { startEdge } from "../../api/edge-fixture.js";
-import type { Stream } from "../../support/stubs.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { startEdge } from "../../api/edge-fixture.ts";
+import type { Stream } from "../../support/stubs.ts";
 
 const LATEST = { named: 2 };
 

@@ -3,10 +3,10 @@ import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync } fr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { silentLogger } from "../../../src/base/ports.js";
-import { AuditFile } from "../../../src/server/observe/audit-file.js";
-import { AuditLog } from "../../../src/server/security/audit-log.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { AuditFile } from "../../../src/server/observe/audit-file.ts";
+import { AuditLog } from "../../../src/server/security/audit-log.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 const caller = { principal: "ada", address: "10.0.0.1:5000" };
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Authors, joinAuthors } from "../../../src/base/access/authors.js";
-import { features } from "../../../src/base/feature-level.js";
-import type { AuditEvent } from "../../../src/server/security/audit.js";
-import { AuthorRights } from "../../../src/server/security/author-rights.js";
-import { FakeAccess } from "../../support/fake-access.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { MemoryMetrics } from "../../support/memory-metrics.js";
+import { type Authors, joinAuthors } from "../../../src/base/access/authors.ts";
+import { features } from "../../../src/base/feature-level.ts";
+import type { AuditEvent } from "../../../src/server/security/audit.ts";
+import { AuthorRights } from "../../../src/server/security/author-rights.ts";
+import { FakeAccess } from "../../support/fake-access.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { MemoryMetrics } from "../../support/memory-metrics.ts";
 
 const WRITE = { operation: "write", resource: "topic", name: "orders" } as const;
 const ADA = { principal: "oidc:ada", credential: "jwt", roles: ["oidc:shop"], address: "" } as const;

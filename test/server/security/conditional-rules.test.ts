@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type AccessRule, allows, type Operation } from "../../../src/base/access/access.js";
-import { parsePrincipal, subjectKey } from "../../../src/base/access/principals.js";
-import { RuleTable } from "../../../src/core/cluster/metadata/rule-table.js";
-import { rulesAt } from "../../../src/server/security/conditional-rules.js";
+import { type AccessRule, allows, type Operation } from "../../../src/base/access/access.ts";
+import { parsePrincipal, subjectKey } from "../../../src/base/access/principals.ts";
+import { RuleTable } from "../../../src/core/cluster/metadata/rule-table.ts";
+import { rulesAt } from "../../../src/server/security/conditional-rules.ts";
 
 const rule = (principal: string, deny = false, operation: AccessRule["operation"] = "read"): AccessRule => ({
   principal,

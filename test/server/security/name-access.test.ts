@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { rulesField } from "../../../src/api/security/access-fields.js";
-import type { AccessRule } from "../../../src/base/access/access.js";
-import { authorOf } from "../../../src/base/access/authors.js";
-import { checkRuleNamesAtLevel } from "../../../src/base/access/rule-names.js";
-import { type Caller, ownCall } from "../../../src/base/call-context.js";
-import { mayPublishAs, NameAccess } from "../../../src/server/security/name-access.js";
-import { NO_QUOTA } from "../../../src/server/security/quotas/call-quota.js";
-import { guardsFixture } from "../listener/guards-fixture.js";
-import { allow, deny } from "./name-rule-examples.js";
+import { rulesField } from "../../../src/api/security/access-fields.ts";
+import type { AccessRule } from "../../../src/base/access/access.ts";
+import { authorOf } from "../../../src/base/access/authors.ts";
+import { checkRuleNamesAtLevel } from "../../../src/base/access/rule-names.ts";
+import { type Caller, ownCall } from "../../../src/base/call-context.ts";
+import { mayPublishAs, NameAccess } from "../../../src/server/security/name-access.ts";
+import { NO_QUOTA } from "../../../src/server/security/quotas/call-quota.ts";
+import { guardsFixture } from "../listener/guards-fixture.ts";
+import { allow, deny } from "./name-rule-examples.ts";
 
 const TOPICS = { topicOf: () => "mqtt", sourcesOf: () => [{ topic: "mqtt" }] };
 

@@ -1,4 +1,4 @@
-import type { AccessRule } from "../../../src/base/access/access.js";
+import type { AccessRule } from "../../../src/base/access/access.ts";
 
 export const allow = (name: string, more: Partial<AccessRule> = {}): AccessRule => ({
   principal: "user:*",

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { waivable } from "../../../src/base/access/access.js";
-import { ownCall } from "../../../src/base/call-context.js";
-import { features } from "../../../src/base/feature-level.js";
-import { nodeId } from "../../../src/base/ids.js";
-import { silentLogger } from "../../../src/base/ports.js";
-import type { AuditEvent } from "../../../src/server/security/audit.js";
-import { AuthorRights } from "../../../src/server/security/author-rights.js";
-import { Authorizer } from "../../../src/server/security/authorizer.js";
-import { RuleWaivers } from "../../../src/server/security/rule-waivers.js";
-import { FakeAccess } from "../../support/fake-access.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { MemoryMetrics } from "../../support/memory-metrics.js";
+import { waivable } from "../../../src/base/access/access.ts";
+import { ownCall } from "../../../src/base/call-context.ts";
+import { features } from "../../../src/base/feature-level.ts";
+import { nodeId } from "../../../src/base/ids.ts";
+import { silentLogger } from "../../../src/base/ports.ts";
+import type { AuditEvent } from "../../../src/server/security/audit.ts";
+import { AuthorRights } from "../../../src/server/security/author-rights.ts";
+import { Authorizer } from "../../../src/server/security/authorizer.ts";
+import { RuleWaivers } from "../../../src/server/security/rule-waivers.ts";
+import { FakeAccess } from "../../support/fake-access.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { MemoryMetrics } from "../../support/memory-metrics.ts";
 
 const WRITE = { operation: "write", resource: "topic", name: "orders" } as const;
 

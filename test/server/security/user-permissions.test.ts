@@ -6,11 +6,11 @@ import {
   OPERATIONS,
   type Operation,
   type Permission,
-} from "../../../src/base/access/access.js";
-import type { IdentityView } from "../../../src/core/cluster/access-info.js";
-import { UserPermissions } from "../../../src/server/security/user-permissions.js";
-import { forwardedCaller, forwardingHeaders } from "../../../src/wire/forwarding.js";
-import * as fc from "../../support/fast-check.js";
+} from "../../../src/base/access/access.ts";
+import type { IdentityView } from "../../../src/core/cluster/access-info.ts";
+import { UserPermissions } from "../../../src/server/security/user-permissions.ts";
+import { forwardedCaller, forwardingHeaders } from "../../../src/wire/forwarding.ts";
+import * as fc from "../../support/fast-check.ts";
 
 const rule = (operation: AccessRule["operation"], name: string, more: Partial<AccessRule> = {}): AccessRule => ({
   principal: "user:ada",

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId, replicaId, replicaSetId } from "../../../src/base/ids.js";
-import { systemClock } from "../../../src/base/system-ports.js";
-import { BrokerReporter, type BrokerReporterOptions } from "../../../src/server/statistics/broker-reporter.js";
-import { FollowerDelays } from "../../../src/server/statistics/follower-delays.js";
-import { Placements } from "../../../src/server/statistics/placements.js";
-import { RecentDurations } from "../../../src/server/statistics/recent-durations.js";
-import { ResourceMeter } from "../../../src/server/statistics/resource-meter.js";
-import { combine } from "../../../src/server/statistics/snapshot.js";
-import { TrafficSum } from "../../../src/server/statistics/traffic.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { FakeView } from "../../support/fake-view.js";
-import { immediateLane } from "../../support/immediate-lane.js";
-import { ReplicaList } from "../../support/replica-list.js";
-import { finish } from "./history/snapshot-of.js";
+import { nodeId, replicaId, replicaSetId } from "../../../src/base/ids.ts";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import { BrokerReporter, type BrokerReporterOptions } from "../../../src/server/statistics/broker-reporter.ts";
+import { FollowerDelays } from "../../../src/server/statistics/follower-delays.ts";
+import { Placements } from "../../../src/server/statistics/placements.ts";
+import { RecentDurations } from "../../../src/server/statistics/recent-durations.ts";
+import { ResourceMeter } from "../../../src/server/statistics/resource-meter.ts";
+import { combine } from "../../../src/server/statistics/snapshot.ts";
+import { TrafficSum } from "../../../src/server/statistics/traffic.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { FakeView } from "../../support/fake-view.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
+import { ReplicaList } from "../../support/replica-list.ts";
+import { finish } from "./history/snapshot-of.ts";
 
 test("a report that has waited a minute for the disk is replaced within seconds", async () => {
   const clock = new FakeClock();

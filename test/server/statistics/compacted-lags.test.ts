@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ownCall } from "../../../src/base/call-context.js";
-import { offset } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { encodeSteps } from "../../../src/core/broker/formats/steps-codec.js";
-import { BatchTimes } from "../../../src/core/broker/group-offsets/batch-times.js";
-import { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
-import { ask } from "../../../src/protocols/kafka/service/group-requests.js";
-import { GroupLags, type GroupLagsOptions } from "../../../src/server/statistics/group-lags.js";
-import { AT, CompactedCluster, keyedBatch } from "../../core/broker/compaction/compacted-cluster.js";
-import { FakeGroupsView } from "../../support/fake-groups-view.js";
-import { immediateLane } from "../../support/immediate-lane.js";
-import { withKafkaCalls } from "../../support/with-kafka-calls.js";
+import { ownCall } from "../../../src/base/call-context.ts";
+import { offset } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import { encodeSteps } from "../../../src/core/broker/formats/steps-codec.ts";
+import { BatchTimes } from "../../../src/core/broker/group-offsets/batch-times.ts";
+import { PartitionState } from "../../../src/core/broker/partition/partition-state.ts";
+import { ask } from "../../../src/protocols/kafka/service/group-requests.ts";
+import { GroupLags, type GroupLagsOptions } from "../../../src/server/statistics/group-lags.ts";
+import { AT, CompactedCluster, keyedBatch } from "../../core/broker/compaction/compacted-cluster.ts";
+import { FakeGroupsView } from "../../support/fake-groups-view.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
+import { withKafkaCalls } from "../../support/with-kafka-calls.ts";
 
 const HOUR_MS = 3_600_000;
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DiskTrend } from "../../../src/server/statistics/disk-trend.js";
+import { DiskTrend } from "../../../src/server/statistics/disk-trend.ts";
 
 const MB = 1e6;
 const GB = 1e9;

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Offset, offset, replicaSetId } from "../../../src/base/ids.js";
-import type { TimedRecord } from "../../../src/core/broker/group-offsets/batch-times.js";
-import type { GroupOffset } from "../../../src/core/broker/group-offsets/group-offset-table.js";
-import type { GroupOffsetWriter } from "../../../src/core/broker/group-offsets/group-offset-writer.js";
-import type { GroupReport } from "../../../src/core/links/broker-report.js";
-import { GroupLags } from "../../../src/server/statistics/group-lags.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
-import { FakeGroupsView } from "../../support/fake-groups-view.js";
-import { FakeReplica } from "../../support/fake-replica.js";
-import { FakeView } from "../../support/fake-view.js";
-import { immediateLane } from "../../support/immediate-lane.js";
+import { type Offset, offset, replicaSetId } from "../../../src/base/ids.ts";
+import type { TimedRecord } from "../../../src/core/broker/group-offsets/batch-times.ts";
+import type { GroupOffset } from "../../../src/core/broker/group-offsets/group-offset-table.ts";
+import type { GroupOffsetWriter } from "../../../src/core/broker/group-offsets/group-offset-writer.ts";
+import type { GroupReport } from "../../../src/core/links/broker-report.ts";
+import { GroupLags } from "../../../src/server/statistics/group-lags.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
+import { FakeGroupsView } from "../../support/fake-groups-view.ts";
+import { FakeReplica } from "../../support/fake-replica.ts";
+import { FakeView } from "../../support/fake-view.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
 
 const HOUR_MS = 3_600_000;
 

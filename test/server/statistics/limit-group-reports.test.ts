@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { GroupReport } from "../../../src/core/links/broker-report.js";
-import { progressOf } from "../../../src/server/statistics/group-progress.js";
-import { limitGroupReports } from "../../../src/server/statistics/limit-group-reports.js";
-import { FakeGroupsView } from "../../support/fake-groups-view.js";
-import { finish } from "./history/snapshot-of.js";
+import type { GroupReport } from "../../../src/core/links/broker-report.ts";
+import { progressOf } from "../../../src/server/statistics/group-progress.ts";
+import { limitGroupReports } from "../../../src/server/statistics/limit-group-reports.ts";
+import { FakeGroupsView } from "../../support/fake-groups-view.ts";
+import { finish } from "./history/snapshot-of.ts";
 
 test("of 100,000 pairs of group and topic, a report keeps the stuck consumer and the whole lag of every group", () => {
   const abandoned = Array.from(

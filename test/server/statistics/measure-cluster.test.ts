@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type MeasureOptions, measureCluster } from "../../../src/server/statistics/plans/measure-cluster.js";
-import { broker } from "../../core/cluster/examples.js";
-import { immediateLane } from "../../support/immediate-lane.js";
+import { type MeasureOptions, measureCluster } from "../../../src/server/statistics/plans/measure-cluster.ts";
+import { broker } from "../../core/cluster/examples.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
 
 async function roomsWith(diskFreeBytes: number): Promise<number[]> {
   const brokers = [broker(1), broker(2), { ...broker(1001), machine: "broker-1" }];

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { BrokerInfo } from "../../../src/core/cluster/view.js";
-import type { MeasureOptions } from "../../../src/server/statistics/plans/measure-cluster.js";
-import { type PreviewGoal, previewMoves } from "../../../src/server/statistics/plans/preview-moves.js";
-import { broker, id, node, rid, spec } from "../../core/cluster/examples.js";
-import { immediateLane } from "../../support/immediate-lane.js";
+import type { BrokerInfo } from "../../../src/core/cluster/view.ts";
+import type { MeasureOptions } from "../../../src/server/statistics/plans/measure-cluster.ts";
+import { type PreviewGoal, previewMoves } from "../../../src/server/statistics/plans/preview-moves.ts";
+import { broker, id, node, rid, spec } from "../../core/cluster/examples.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
 
 /** Returns brokers with the machines that `processes` gives them. */
 const brokersOf = (...nodeIds: number[]): BrokerInfo[] =>

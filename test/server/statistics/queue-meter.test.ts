@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { defaultQueueSettings } from "../../../src/base/queues/queue-settings.js";
-import { sumReports } from "../../../src/core/broker/queues/queue-report.js";
-import { noTotals } from "../../../src/core/broker/queues/state/group-state.js";
-import { type MeasuredQueue, QueueMeter } from "../../../src/server/statistics/queue-meter.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
-import { immediateLane } from "../../support/immediate-lane.js";
+import { defaultQueueSettings } from "../../../src/base/queues/queue-settings.ts";
+import { sumReports } from "../../../src/core/broker/queues/queue-report.ts";
+import { noTotals } from "../../../src/core/broker/queues/state/group-state.ts";
+import { type MeasuredQueue, QueueMeter } from "../../../src/server/statistics/queue-meter.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
 
 /** Begins to lead a partition in which this many jobs are done already. */
 const leadership = (done: number) => ({

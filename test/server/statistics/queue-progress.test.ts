@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { noTotals } from "../../../src/core/broker/queues/state/group-state.js";
-import type { QueueGroupInfo } from "../../../src/core/cluster/queue-info.js";
-import type { QueueGroupReport } from "../../../src/core/links/broker-report.js";
-import { lifetimeCounts } from "../../../src/server/statistics/lifetime-counts.js";
-import { queueProgressOf } from "../../../src/server/statistics/queue-progress.js";
+import { noTotals } from "../../../src/core/broker/queues/state/group-state.ts";
+import type { QueueGroupInfo } from "../../../src/core/cluster/queue-info.ts";
+import type { QueueGroupReport } from "../../../src/core/links/broker-report.ts";
+import { lifetimeCounts } from "../../../src/server/statistics/lifetime-counts.ts";
+import { queueProgressOf } from "../../../src/server/statistics/queue-progress.ts";
 
 test("the totals of an AMQP queue are unknown unless the leaders of all its partitions report them", () => {
   const receivedIn = (...counts: (number | undefined)[]) =>

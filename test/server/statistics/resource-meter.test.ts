@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ResourceReport } from "../../../src/core/links/broker-report.js";
-import { peerService } from "../../../src/core/links/peer-service.js";
-import { RecentDurations } from "../../../src/server/statistics/recent-durations.js";
-import { ResourceMeter } from "../../../src/server/statistics/resource-meter.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import type { ResourceReport } from "../../../src/core/links/broker-report.ts";
+import { peerService } from "../../../src/core/links/peer-service.ts";
+import { RecentDurations } from "../../../src/server/statistics/recent-durations.ts";
+import { ResourceMeter } from "../../../src/server/statistics/resource-meter.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 const TB = 1e12;
 

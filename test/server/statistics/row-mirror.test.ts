@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { systemRandom } from "../../../src/base/system-ports.js";
-import type { BrokerReport, QueueGroupReport, RowsCursor, TopicReport } from "../../../src/core/links/broker-report.js";
-import { peerService } from "../../../src/core/links/peer-service.js";
-import { RowFeed } from "../../../src/server/statistics/row-feed.js";
-import { RowMirror } from "../../../src/server/statistics/row-mirror.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { immediateLane } from "../../support/immediate-lane.js";
+import { systemRandom } from "../../../src/base/system-ports.ts";
+import type { BrokerReport, QueueGroupReport, RowsCursor, TopicReport } from "../../../src/core/links/broker-report.ts";
+import { peerService } from "../../../src/core/links/peer-service.ts";
+import { RowFeed } from "../../../src/server/statistics/row-feed.ts";
+import { RowMirror } from "../../../src/server/statistics/row-mirror.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
 
 const topic = (at: number, logBytes = 1) => ({ topic: `t${at}`, logBytes }) as TopicReport;
 

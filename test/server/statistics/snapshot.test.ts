@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { QueueGroupInfo } from "../../../src/core/cluster/queue-info.js";
-import type { BrokerReport } from "../../../src/core/links/broker-report.js";
-import { Placements } from "../../../src/server/statistics/placements.js";
-import { QueueStates } from "../../../src/server/statistics/queue-states.js";
-import { combine, type SnapshotParts } from "../../../src/server/statistics/snapshot.js";
-import { TopicStates } from "../../../src/server/statistics/topic-states.js";
-import { NO_TRAFFIC } from "../../../src/server/statistics/traffic.js";
-import { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import { FakeView } from "../../support/fake-view.js";
-import { finish } from "./history/snapshot-of.js";
+import type { QueueGroupInfo } from "../../../src/core/cluster/queue-info.ts";
+import type { BrokerReport } from "../../../src/core/links/broker-report.ts";
+import { Placements } from "../../../src/server/statistics/placements.ts";
+import { QueueStates } from "../../../src/server/statistics/queue-states.ts";
+import { combine, type SnapshotParts } from "../../../src/server/statistics/snapshot.ts";
+import { TopicStates } from "../../../src/server/statistics/topic-states.ts";
+import { NO_TRAFFIC } from "../../../src/server/statistics/traffic.ts";
+import { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import { FakeView } from "../../support/fake-view.ts";
+import { finish } from "./history/snapshot-of.ts";
 
 const NAMES = ["a", "b", "c"];
 const topicRow = (at: number, value: number) => ({

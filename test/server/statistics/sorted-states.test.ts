@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Snapshot } from "../../../src/server/statistics/snapshot.js";
-import { SortedStates } from "../../../src/server/statistics/sorted-states.js";
-import { immediateLane } from "../../support/immediate-lane.js";
+import type { Snapshot } from "../../../src/server/statistics/snapshot.ts";
+import { SortedStates } from "../../../src/server/statistics/sorted-states.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
 
 test("the queue groups of one topic are found without a look at the thousands of others", () => {
   let looks = 0;

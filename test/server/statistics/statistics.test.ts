@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { BrokerReport } from "../../../src/core/links/broker-report.js";
-import { hurryOf } from "../../../src/server/statistics/hurry.js";
-import { Statistics } from "../../../src/server/statistics/statistics.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { FakeGroupsView } from "../../support/fake-groups-view.js";
-import { brokerAt, FakeView } from "../../support/fake-view.js";
-import { immediateLane } from "../../support/immediate-lane.js";
-import { HEALTHY } from "./problems/observed-cluster.js";
+import type { BrokerReport } from "../../../src/core/links/broker-report.ts";
+import { hurryOf } from "../../../src/server/statistics/hurry.ts";
+import { Statistics } from "../../../src/server/statistics/statistics.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { FakeGroupsView } from "../../support/fake-groups-view.ts";
+import { brokerAt, FakeView } from "../../support/fake-view.ts";
+import { immediateLane } from "../../support/immediate-lane.ts";
+import { HEALTHY } from "./problems/observed-cluster.ts";
 
 /** One broker, whose report arrives only when the test calls `answer`. The first state exists already. */
 async function withTopics(count: number) {

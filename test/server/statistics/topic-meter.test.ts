@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { systemRandom } from "../../../src/base/system-ports.js";
-import { TrafficCounters } from "../../../src/core/broker/partition/partition-traffic.js";
-import type { Replica } from "../../../src/core/replica/replica-ports.js";
-import type { IncompleteReplicas } from "../../../src/server/statistics/incomplete-replicas.js";
-import { RowFeed } from "../../../src/server/statistics/row-feed.js";
-import { TierMeter } from "../../../src/server/statistics/tier-meter.js";
-import { TopicMeter } from "../../../src/server/statistics/topic-meter.js";
-import { TrafficRates } from "../../../src/server/statistics/traffic-rates.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { FakeView } from "../../support/fake-view.js";
-import { ReplicaList } from "../../support/replica-list.js";
-import { finish } from "./history/snapshot-of.js";
+import { systemRandom } from "../../../src/base/system-ports.ts";
+import { TrafficCounters } from "../../../src/core/broker/partition/partition-traffic.ts";
+import type { Replica } from "../../../src/core/replica/replica-ports.ts";
+import type { IncompleteReplicas } from "../../../src/server/statistics/incomplete-replicas.ts";
+import { RowFeed } from "../../../src/server/statistics/row-feed.ts";
+import { TierMeter } from "../../../src/server/statistics/tier-meter.ts";
+import { TopicMeter } from "../../../src/server/statistics/topic-meter.ts";
+import { TrafficRates } from "../../../src/server/statistics/traffic-rates.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { FakeView } from "../../support/fake-view.ts";
+import { ReplicaList } from "../../support/replica-list.ts";
+import { finish } from "./history/snapshot-of.ts";
 
 const COUNT = 5_000;
 

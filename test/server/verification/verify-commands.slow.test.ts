@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
-import { InProcessCluster, STEADY_LEADERS } from "../../support/in-process-cluster.js";
-import { ReusedQuire } from "../../support/reused-quire.js";
+import { InProcessCluster, STEADY_LEADERS } from "../../support/in-process-cluster.ts";
+import { ReusedQuire } from "../../support/reused-quire.ts";
 
 const MARK = "a record that will rot";
 

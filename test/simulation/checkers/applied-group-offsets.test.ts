@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { offset } from "../../../src/base/ids.js";
-import { GroupOffsetTable } from "../../../src/core/broker/group-offsets/group-offset-table.js";
-import type { GroupOffsetChange } from "../../../src/core/broker/group-offsets/group-offsets-entry.js";
-import { AppliedGroupOffsets } from "./applied-group-offsets.js";
+import { offset } from "../../../src/base/ids.ts";
+import { GroupOffsetTable } from "../../../src/core/broker/group-offsets/group-offset-table.ts";
+import type { GroupOffsetChange } from "../../../src/core/broker/group-offsets/group-offsets-entry.ts";
+import { AppliedGroupOffsets } from "./applied-group-offsets.ts";
 
 const GROUP = "billing";
 const claim = (generation: number, since = 0): GroupOffsetChange => ({

@@ -1,9 +1,9 @@
-import type { GroupOffset } from "../../../src/core/broker/group-offsets/group-offset-table.js";
+import type { GroupOffset } from "../../../src/core/broker/group-offsets/group-offset-table.ts";
 import type {
   GroupOffsetChange,
   GroupOffsetsEntry,
-} from "../../../src/core/broker/group-offsets/group-offsets-entry.js";
-import type { Problem } from "./violation.js";
+} from "../../../src/core/broker/group-offsets/group-offsets-entry.ts";
+import type { Problem } from "./violation.ts";
 
 /** The state of a consumer group in a partition. Without an offset, it has committed none. */
 export interface GroupState {

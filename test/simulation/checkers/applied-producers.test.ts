@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { offset } from "../../../src/base/ids.js";
-import { ProducerTable } from "../../../src/core/broker/producers/producer-table.js";
-import { AppliedProducers } from "./applied-producers.js";
+import { offset } from "../../../src/base/ids.ts";
+import { ProducerTable } from "../../../src/core/broker/producers/producer-table.ts";
+import { AppliedProducers } from "./applied-producers.ts";
 
 interface Batch {
   readonly index: number;

@@ -1,4 +1,4 @@
-import type { ProducerState, WrittenBatch } from "../../../src/core/broker/producers/producer-table.js";
+import type { ProducerState, WrittenBatch } from "../../../src/core/broker/producers/producer-table.ts";
 
 /** The change of a producer by an entry: a written batch or, with the epoch `FORGOTTEN`, its removal. */
 interface Step extends WrittenBatch {

@@ -3,10 +3,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import * as fc from "../../support/fast-check.js";
-import { checkHistory, type Verdict } from "./check-history.js";
-import type { AnomalyName, FinalRead, History, Poll, ReadRecord, Seek, Send, Trim } from "./client-history.js";
-import { correctHistory, type HistorySketch } from "./correct-history.js";
+import * as fc from "../../support/fast-check.ts";
+import { checkHistory, type Verdict } from "./check-history.ts";
+import type { AnomalyName, FinalRead, History, Poll, ReadRecord, Seek, Send, Trim } from "./client-history.ts";
+import { correctHistory, type HistorySketch } from "./correct-history.ts";
 
 const P = "orders/0";
 const digestOf = (value: string): number => value.length * 31 + value.charCodeAt(0);

@@ -1,8 +1,8 @@
-import type { Anomaly, AnomalyName, History, ReadRecord, Send } from "./client-history.js";
-import { byPartition, type PartitionHistory, VersionOrder } from "./partition-history.js";
-import { readAnomalies } from "./read-anomalies.js";
-import { sendAnomalies } from "./send-anomalies.js";
-import { Violation } from "./violation.js";
+import type { Anomaly, AnomalyName, History, ReadRecord, Send } from "./client-history.ts";
+import { byPartition, type PartitionHistory, VersionOrder } from "./partition-history.ts";
+import { readAnomalies } from "./read-anomalies.ts";
+import { sendAnomalies } from "./send-anomalies.ts";
+import { Violation } from "./violation.ts";
 
 export interface Verdict {
   /** The first few anomalies of each kind in each partition. */

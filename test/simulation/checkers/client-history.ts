@@ -2,7 +2,7 @@
  * What the clients of a run sent and read, as plain data. `check-history.ts` checks it. The terms are those of Jepsen's
  * Kafka workload (jepsen.tests.kafka): clients send unique values to partitions and poll them with their offsets.
  */
-import type { AcksName } from "../../../src/base/records/record-batch.js";
+import type { AcksName } from "../../../src/base/records/record-batch.ts";
 
 /** A time, such as simulated milliseconds. Only the order matters, and equal times have no order. */
 export type Moment = number;

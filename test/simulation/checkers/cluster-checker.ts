@@ -1,12 +1,12 @@
-import { type LogIndex, logIndex, type NodeId, type ReplicaSetId, term } from "../../../src/base/ids.js";
-import type { HardState, LogPosition } from "../../../src/core/consensus/types.js";
-import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import type { ReplicaEnvelope } from "../../../src/core/replica/replica-ports.js";
-import type { Acknowledgement } from "./observations.js";
-import { ReplicaSetChecker } from "./replica-set-checker.js";
-import type { RecordOptions } from "./replica-set-record.js";
-import type { Violation } from "./violation.js";
-import { watchLog } from "./watch-log.js";
+import { type LogIndex, logIndex, type NodeId, type ReplicaSetId, term } from "../../../src/base/ids.ts";
+import type { HardState, LogPosition } from "../../../src/core/consensus/types.ts";
+import type { LocalReplica } from "../../../src/core/replica/replica.ts";
+import type { ReplicaEnvelope } from "../../../src/core/replica/replica-ports.ts";
+import type { Acknowledgement } from "./observations.ts";
+import { ReplicaSetChecker } from "./replica-set-checker.ts";
+import type { RecordOptions } from "./replica-set-record.ts";
+import type { Violation } from "./violation.ts";
+import { watchLog } from "./watch-log.ts";
 
 export interface ClusterCheckerOptions {
   readonly now: () => number;

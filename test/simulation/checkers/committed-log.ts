@@ -1,9 +1,9 @@
-import { indexPlus, type LogIndex, logIndex, type Offset, offset, type Term, term } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import type { LogPosition } from "../../../src/core/consensus/types.js";
-import { CommittedProducers } from "./committed-producers.js";
-import type { KnownEntries, KnownEntry } from "./known-entries.js";
-import { ReplicaLog } from "./replica-log.js";
+import { indexPlus, type LogIndex, logIndex, type Offset, offset, type Term, term } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import type { LogPosition } from "../../../src/core/consensus/types.ts";
+import { CommittedProducers } from "./committed-producers.ts";
+import type { KnownEntries, KnownEntry } from "./known-entries.ts";
+import { ReplicaLog } from "./replica-log.ts";
 
 const START: LogPosition = { index: logIndex(0), term: term(0) };
 

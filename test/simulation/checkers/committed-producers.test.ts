@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { offset } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { CommittedProducers } from "./committed-producers.js";
-import type { EntryFacts } from "./observations.js";
-import { entry } from "./replica-set-script.js";
+import { offset } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import { CommittedProducers } from "./committed-producers.ts";
+import type { EntryFacts } from "./observations.ts";
+import { entry } from "./replica-set-script.ts";
 
 const from = (index: number, epoch: number, baseSequence: number, count = 1): EntryFacts => ({
   ...entry(index, 1),

@@ -1,5 +1,5 @@
-import type { BatchPart } from "../../../src/core/broker/formats/merged-index.js";
-import type { EntryFacts } from "./observations.js";
+import type { BatchPart } from "../../../src/core/broker/formats/merged-index.ts";
+import type { EntryFacts } from "./observations.ts";
 
 interface Producer {
   readonly epoch: number;

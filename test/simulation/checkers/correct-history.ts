@@ -1,5 +1,5 @@
-import { SeededRandom } from "../../core/consensus/seeded-random.js";
-import type { FinalRead, History, Poll, ReadRecord, Seek, Send, Trim } from "./client-history.js";
+import { SeededRandom } from "../../core/consensus/seeded-random.ts";
+import type { FinalRead, History, Poll, ReadRecord, Seek, Send, Trim } from "./client-history.ts";
 
 export interface HistorySketch {
   readonly seed: number;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { replicaId } from "../../../src/base/ids.js";
-import { acknowledges, entry, ReplicaSetScript } from "./replica-set-script.js";
+import { replicaId } from "../../../src/base/ids.ts";
+import { acknowledges, entry, ReplicaSetScript } from "./replica-set-script.ts";
 
 const three = replicaId(3);
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex } from "../../../src/base/ids.js";
-import { DiskImage } from "../../../src/testing/disk/disk-image.js";
-import { FaultyFiles } from "../../support/faulty-files.js";
-import { frames } from "../../support/frames.js";
-import { openTestLog, type TestLog } from "../../support/storage-log.js";
-import { DurableEntries } from "./durable-entries.js";
-import { at } from "./replica-set-script.js";
+import { logIndex } from "../../../src/base/ids.ts";
+import { DiskImage } from "../../../src/testing/disk/disk-image.ts";
+import { FaultyFiles } from "../../support/faulty-files.ts";
+import { frames } from "../../support/frames.ts";
+import { openTestLog, type TestLog } from "../../support/storage-log.ts";
+import { DurableEntries } from "./durable-entries.ts";
+import { at } from "./replica-set-script.ts";
 
 async function opened(): Promise<
   TestLog & { readonly durable: DurableEntries; append(from: number, through: number, term?: number): void }

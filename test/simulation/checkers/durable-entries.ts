@@ -1,11 +1,11 @@
-import type { LogIndex } from "../../../src/base/ids.js";
-import type { Frame } from "../../../src/base/records/frame.js";
-import { contentAt, frameBytes, isContentIntact, readFrameHeader } from "../../../src/base/records/frame-codec.js";
-import type { LogPosition } from "../../../src/core/consensus/types.js";
-import type { Log } from "../../../src/core/storage/log.js";
-import type { ReplicaRecord } from "../../../src/core/storage/replica-store.js";
-import { segmentName } from "../../../src/core/storage/segments/segment.js";
-import type { DurableDisk, DurableJournal } from "./durable-journal.js";
+import type { LogIndex } from "../../../src/base/ids.ts";
+import type { Frame } from "../../../src/base/records/frame.ts";
+import { contentAt, frameBytes, isContentIntact, readFrameHeader } from "../../../src/base/records/frame-codec.ts";
+import type { LogPosition } from "../../../src/core/consensus/types.ts";
+import type { Log } from "../../../src/core/storage/log.ts";
+import type { ReplicaRecord } from "../../../src/core/storage/replica-store.ts";
+import { segmentName } from "../../../src/core/storage/segments/segment.ts";
+import type { DurableDisk, DurableJournal } from "./durable-journal.ts";
 
 interface Place extends LogPosition {
   readonly path: string;

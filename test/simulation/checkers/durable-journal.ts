@@ -1,15 +1,15 @@
-import { logIndex, type Term } from "../../../src/base/ids.js";
-import type { LogPosition } from "../../../src/core/consensus/types.js";
+import { logIndex, type Term } from "../../../src/base/ids.ts";
+import type { LogPosition } from "../../../src/core/consensus/types.ts";
 import {
   GROUP_HEADER_BYTES,
   JOURNAL_HEADER_BYTES,
   PART_BYTES,
   readFrames,
   readGroup,
-} from "../../../src/core/storage/journal/journal-codec.js";
-import { journalName, journalNumber } from "../../../src/core/storage/journal/journal-list.js";
-import type { ReplicaRecord } from "../../../src/core/storage/replica-store.js";
-import { logKeyOf } from "../../../src/core/storage/replica-store.js";
+} from "../../../src/core/storage/journal/journal-codec.ts";
+import { journalName, journalNumber } from "../../../src/core/storage/journal/journal-list.ts";
+import type { ReplicaRecord } from "../../../src/core/storage/replica-store.ts";
+import { logKeyOf } from "../../../src/core/storage/replica-store.ts";
 
 /** A disk that knows which bytes survive any power cut. */
 export interface DurableDisk {

@@ -1,7 +1,7 @@
 import { basename, dirname } from "node:path";
-import { decodeValue } from "../../../src/core/storage/database/database-content.js";
-import { decodeImage } from "../../../src/core/storage/small/folder-image.js";
-import type { DurableDisk } from "./durable-journal.js";
+import { decodeValue } from "../../../src/core/storage/database/database-content.ts";
+import { decodeImage } from "../../../src/core/storage/small/folder-image.ts";
+import type { DurableDisk } from "./durable-journal.ts";
 
 const COPIES = ["/data/db", "/data/db-copy"];
 

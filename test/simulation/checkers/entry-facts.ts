@@ -1,16 +1,16 @@
 import { crc32 } from "node:zlib";
-import { type Offset, offset } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { BodyFormat, endOffsetOf, type Frame } from "../../../src/base/records/frame.js";
-import { KafkaAttribute, KafkaBatchAt, kafkaAttributesOf } from "../../../src/base/records/kafka-batch.js";
-import { decodeStep } from "../../../src/core/broker/compaction/pass-steps.js";
-import { readEntrySteps } from "../../../src/core/broker/formats/corrupt-entry.js";
-import { partsOf } from "../../../src/core/broker/formats/merged-index.js";
-import { decodeTrimEntry } from "../../../src/core/broker/formats/trim-entry.js";
-import { decodeProducersEntry } from "../../../src/core/broker/producers/producers-entry.js";
-import type { TierStep } from "../../../src/core/broker/tiers/state/tier-state.js";
-import { mixed } from "./known-entries.js";
-import type { EntryFacts } from "./observations.js";
+import { type Offset, offset } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import { BodyFormat, endOffsetOf, type Frame } from "../../../src/base/records/frame.ts";
+import { KafkaAttribute, KafkaBatchAt, kafkaAttributesOf } from "../../../src/base/records/kafka-batch.ts";
+import { decodeStep } from "../../../src/core/broker/compaction/pass-steps.ts";
+import { readEntrySteps } from "../../../src/core/broker/formats/corrupt-entry.ts";
+import { partsOf } from "../../../src/core/broker/formats/merged-index.ts";
+import { decodeTrimEntry } from "../../../src/core/broker/formats/trim-entry.ts";
+import { decodeProducersEntry } from "../../../src/core/broker/producers/producers-entry.ts";
+import type { TierStep } from "../../../src/core/broker/tiers/state/tier-state.ts";
+import { mixed } from "./known-entries.ts";
+import type { EntryFacts } from "./observations.ts";
 
 /**
  * Returns what the checkers need to know about an entry. The checksum is computed from the body, because the header may

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset, replicaId, term } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import type { FinalReplica } from "./observations.js";
-import { at, configuration, entry, quorumSet, ReplicaSetScript, settledReplica } from "./replica-set-script.js";
+import { logIndex, offset, replicaId, term } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import type { FinalReplica } from "./observations.ts";
+import { at, configuration, entry, quorumSet, ReplicaSetScript, settledReplica } from "./replica-set-script.ts";
 
 const ENTRIES = [entry(1, 1), entry(2, 1), entry(3, 1)];
 const leader = (sketch: Parameters<typeof settledReplica>[2] = {}): FinalReplica =>

@@ -1,8 +1,8 @@
 /** The rules for a replica set at the end of a run, when it has had time to settle after the faults. */
-import type { Offset } from "../../../src/base/ids.js";
-import type { KnownEntries } from "./known-entries.js";
-import type { Acknowledgement, EntryFacts, FinalReplica, SettlingReplica } from "./observations.js";
-import type { Problem } from "./violation.js";
+import type { Offset } from "../../../src/base/ids.ts";
+import type { KnownEntries } from "./known-entries.ts";
+import type { Acknowledgement, EntryFacts, FinalReplica, SettlingReplica } from "./observations.ts";
+import type { Problem } from "./violation.ts";
 
 /**
  * Returns why a replica set has not settled, or undefined. A settled set has a serving leader, no reconfiguration, and

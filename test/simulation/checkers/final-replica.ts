@@ -1,8 +1,8 @@
-import { indexPlus, type LogIndex } from "../../../src/base/ids.js";
-import type { LogPosition } from "../../../src/core/consensus/types.js";
-import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import { factsOf } from "./entry-facts.js";
-import type { EntryFacts, FinalReplica } from "./observations.js";
+import { indexPlus, type LogIndex } from "../../../src/base/ids.ts";
+import type { LogPosition } from "../../../src/core/consensus/types.ts";
+import type { LocalReplica } from "../../../src/core/replica/replica.ts";
+import { factsOf } from "./entry-facts.ts";
+import type { EntryFacts, FinalReplica } from "./observations.ts";
 
 const READ_BYTES = 1 << 20;
 

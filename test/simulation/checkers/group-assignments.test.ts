@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type NodeId, type ReplicaSetId, replicaSetId } from "../../../src/base/ids.js";
-import type { GroupChange, GroupInfo } from "../../../src/core/cluster/group-info.js";
-import type { MetadataCommand } from "../../../src/core/cluster/metadata/metadata-sections.js";
-import { GroupAssignments } from "./group-assignments.js";
+import { type NodeId, type ReplicaSetId, replicaSetId } from "../../../src/base/ids.ts";
+import type { GroupChange, GroupInfo } from "../../../src/core/cluster/group-info.ts";
+import type { MetadataCommand } from "../../../src/core/cluster/metadata/metadata-sections.ts";
+import { GroupAssignments } from "./group-assignments.ts";
 
 const P: readonly ReplicaSetId[] = [1, 2, 3].map(replicaSetId);
 type Owners = readonly (readonly [set: number, memberId: string, generation: number])[];

@@ -1,7 +1,7 @@
-import type { ReplicaSetId } from "../../../src/base/ids.js";
-import type { GroupInfo } from "../../../src/core/cluster/group-info.js";
-import type { MetadataCommand } from "../../../src/core/cluster/metadata/metadata-sections.js";
-import type { Problem } from "./violation.js";
+import type { ReplicaSetId } from "../../../src/base/ids.ts";
+import type { GroupInfo } from "../../../src/core/cluster/group-info.ts";
+import type { MetadataCommand } from "../../../src/core/cluster/metadata/metadata-sections.ts";
+import type { Problem } from "./violation.ts";
 
 type GroupsByName = ReadonlyMap<string, GroupInfo>;
 

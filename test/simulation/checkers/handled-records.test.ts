@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { offset } from "../../../src/base/ids.js";
-import type { GroupOffsetChange } from "../../../src/core/broker/group-offsets/group-offsets-entry.js";
-import { AppliedGroupOffsets } from "./applied-group-offsets.js";
-import { type ConsumeRules, HandledRecords, type Tenure } from "./handled-records.js";
+import { offset } from "../../../src/base/ids.ts";
+import type { GroupOffsetChange } from "../../../src/core/broker/group-offsets/group-offsets-entry.ts";
+import { AppliedGroupOffsets } from "./applied-group-offsets.ts";
+import { type ConsumeRules, HandledRecords, type Tenure } from "./handled-records.ts";
 
 const GROUP = "billing";
 

@@ -1,6 +1,6 @@
-import type { AppliedChange, AppliedGroupOffsets } from "./applied-group-offsets.js";
-import { ONE_OWNER } from "./group-assignments.js";
-import type { Problem } from "./violation.js";
+import type { AppliedChange, AppliedGroupOffsets } from "./applied-group-offsets.ts";
+import { ONE_OWNER } from "./group-assignments.ts";
+import type { Problem } from "./violation.ts";
 
 /** The consume options of a group that the rules depend on. */
 export interface ConsumeRules {

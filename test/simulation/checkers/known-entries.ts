@@ -1,7 +1,7 @@
-import { indexPlus, type LogIndex, logIndex } from "../../../src/base/ids.js";
-import type { LogPosition } from "../../../src/core/consensus/types.js";
-import { mixBits } from "../../../src/testing/kernel/hash.js";
-import type { EntryFacts } from "./observations.js";
+import { indexPlus, type LogIndex, logIndex } from "../../../src/base/ids.ts";
+import type { LogPosition } from "../../../src/core/consensus/types.ts";
+import { mixBits } from "../../../src/testing/kernel/hash.ts";
+import type { EntryFacts } from "./observations.ts";
 
 /** An entry that some replica has had in its log. */
 export interface KnownEntry extends EntryFacts {

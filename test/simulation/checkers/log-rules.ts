@@ -2,12 +2,12 @@
  * The rules for changes of a log: it grows without gaps, loses no committed entry at its end, and only trimmed ones at
  * its start.
  */
-import { type LogIndex, logIndex, type ReplicaId, term } from "../../../src/base/ids.js";
-import type { LogPosition } from "../../../src/core/consensus/types.js";
-import { checkHardState, mayFollow } from "./message-rules.js";
-import type { EntryFacts, FoundReplica } from "./observations.js";
-import { type ReplicaSetRecord, show } from "./replica-set-record.js";
-import { TrackedReplica } from "./tracked-replica.js";
+import { type LogIndex, logIndex, type ReplicaId, term } from "../../../src/base/ids.ts";
+import type { LogPosition } from "../../../src/core/consensus/types.ts";
+import { checkHardState, mayFollow } from "./message-rules.ts";
+import type { EntryFacts, FoundReplica } from "./observations.ts";
+import { type ReplicaSetRecord, show } from "./replica-set-record.ts";
+import { TrackedReplica } from "./tracked-replica.ts";
 
 const LEADER_APPENDS_ONLY = "a leader only appends to its log";
 const KEEPS_COMMITTED = "no committed entry is truncated";

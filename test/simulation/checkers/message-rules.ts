@@ -2,10 +2,10 @@
  * Safety rule 2: a replica has its vote, its term and its entries on disk before it sends them to others, and its hard
  * state never goes back.
  */
-import type { ReplicaId } from "../../../src/base/ids.js";
-import type { HardState, Message } from "../../../src/core/consensus/types.js";
-import { type ReplicaSetRecord, show } from "./replica-set-record.js";
-import type { TrackedReplica } from "./tracked-replica.js";
+import type { ReplicaId } from "../../../src/base/ids.ts";
+import type { HardState, Message } from "../../../src/core/consensus/types.ts";
+import { type ReplicaSetRecord, show } from "./replica-set-record.ts";
+import type { TrackedReplica } from "./tracked-replica.ts";
 
 export function hardStateSaved(record: ReplicaSetRecord, id: ReplicaId, hardState: HardState): void {
   const replica = record.replicas.get(id);

@@ -1,9 +1,9 @@
 /** The input of `ReplicaSetChecker` as plain data, so that a simulation, real replicas or a test can provide it. */
 
-import type { LogIndex, Offset, ReplicaId, Term } from "../../../src/base/ids.js";
-import type { EntryKindCode } from "../../../src/base/records/entry-kind.js";
-import type { BatchPart } from "../../../src/core/broker/formats/merged-index.js";
-import type { Configuration, HardState, LogPosition, Role, TermRun } from "../../../src/core/consensus/types.js";
+import type { LogIndex, Offset, ReplicaId, Term } from "../../../src/base/ids.ts";
+import type { EntryKindCode } from "../../../src/base/records/entry-kind.ts";
+import type { BatchPart } from "../../../src/core/broker/formats/merged-index.ts";
+import type { Configuration, HardState, LogPosition, Role, TermRun } from "../../../src/core/consensus/types.ts";
 
 export interface EntryFacts extends LogPosition {
   readonly kind: EntryKindCode;

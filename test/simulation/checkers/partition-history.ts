@@ -1,4 +1,4 @@
-import type { FinalRead, History, Moment, Poll, ReadRecord, Seek, Send, Trim } from "./client-history.js";
+import type { FinalRead, History, Moment, Poll, ReadRecord, Seek, Send, Trim } from "./client-history.ts";
 
 /** The part of a history that concerns one partition. */
 export class PartitionHistory {

@@ -1,5 +1,5 @@
-import type { Anomaly, Poll, ReadRecord, Send } from "./client-history.js";
-import type { PartitionHistory, VersionOrder } from "./partition-history.js";
+import type { Anomaly, Poll, ReadRecord, Send } from "./client-history.ts";
+import type { PartitionHistory, VersionOrder } from "./partition-history.ts";
 
 /** Finds the anomalies of the records that readers got. */
 export function* readAnomalies(

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { replicaId } from "../../../src/base/ids.js";
-import { ReplicaSetScript } from "./replica-set-script.js";
+import { replicaId } from "../../../src/base/ids.ts";
+import { ReplicaSetScript } from "./replica-set-script.ts";
 
 const one = replicaId(1);
 

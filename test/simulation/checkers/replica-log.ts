@@ -1,5 +1,5 @@
-import { indexPlus, type LogIndex, type Term } from "../../../src/base/ids.js";
-import type { LogPosition, TermRun } from "../../../src/core/consensus/types.js";
+import { indexPlus, type LogIndex, type Term } from "../../../src/base/ids.ts";
+import type { LogPosition, TermRun } from "../../../src/core/consensus/types.ts";
 
 /** The terms of the entries of a log. */
 export class ReplicaLog {

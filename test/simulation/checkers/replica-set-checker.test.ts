@@ -1,10 +1,10 @@
 /** Each invariant of a replica set, with a short history that violates it and similar ones that do not. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset, replicaId, term } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import type { Message } from "../../../src/core/consensus/types.js";
-import { acknowledges, at, configuration, entry, quorumSet, ReplicaSetScript } from "./replica-set-script.js";
+import { logIndex, offset, replicaId, term } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import type { Message } from "../../../src/core/consensus/types.ts";
+import { acknowledges, at, configuration, entry, quorumSet, ReplicaSetScript } from "./replica-set-script.ts";
 
 const one = replicaId(1);
 const two = replicaId(2);

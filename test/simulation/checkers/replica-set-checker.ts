@@ -1,12 +1,12 @@
-import { type LogIndex, logIndex, type ReplicaId, term } from "../../../src/base/ids.js";
-import type { Configuration, HardState, LogPosition, Message } from "../../../src/core/consensus/types.js";
-import { finalLogProblem, whyUnsettled } from "./final-agreement.js";
-import { appended, checkLogStart, dropped, snapshotInstalled, started, truncated } from "./log-rules.js";
-import { hardStateSaved, sent } from "./message-rules.js";
-import type { Acknowledgement, EntryFacts, FinalReplica, FoundReplica, ReplicaView } from "./observations.js";
-import { type RecordOptions, ReplicaSetRecord, show } from "./replica-set-record.js";
-import { checkMovedAway, observe } from "./replica-state-rules.js";
-import type { Violation } from "./violation.js";
+import { type LogIndex, logIndex, type ReplicaId, term } from "../../../src/base/ids.ts";
+import type { Configuration, HardState, LogPosition, Message } from "../../../src/core/consensus/types.ts";
+import { finalLogProblem, whyUnsettled } from "./final-agreement.ts";
+import { appended, checkLogStart, dropped, snapshotInstalled, started, truncated } from "./log-rules.ts";
+import { hardStateSaved, sent } from "./message-rules.ts";
+import type { Acknowledgement, EntryFacts, FinalReplica, FoundReplica, ReplicaView } from "./observations.ts";
+import { type RecordOptions, ReplicaSetRecord, show } from "./replica-set-record.ts";
+import { checkMovedAway, observe } from "./replica-state-rules.ts";
+import type { Violation } from "./violation.ts";
 
 /**
  * Checks the invariants of one replica set during a run. It is called for each change of a log or disk and each

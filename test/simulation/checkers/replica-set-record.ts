@@ -1,11 +1,11 @@
-import type { Offset, ReplicaId, Term } from "../../../src/base/ids.js";
-import type { Configuration, LogPosition } from "../../../src/core/consensus/types.js";
-import { RingBuffer } from "../../../src/testing/kernel/ring-buffer.js";
-import { CommittedLog } from "./committed-log.js";
-import { KnownEntries } from "./known-entries.js";
-import type { Acknowledgement } from "./observations.js";
-import type { TrackedReplica } from "./tracked-replica.js";
-import { Violation } from "./violation.js";
+import type { Offset, ReplicaId, Term } from "../../../src/base/ids.ts";
+import type { Configuration, LogPosition } from "../../../src/core/consensus/types.ts";
+import { RingBuffer } from "../../../src/testing/kernel/ring-buffer.ts";
+import { CommittedLog } from "./committed-log.ts";
+import { KnownEntries } from "./known-entries.ts";
+import type { Acknowledgement } from "./observations.ts";
+import type { TrackedReplica } from "./tracked-replica.ts";
+import { Violation } from "./violation.ts";
 
 export interface RecordOptions {
   /** Returns the name of the replica set in reports. */

@@ -1,9 +1,9 @@
-import { logIndex, nodeId, offset, replicaId, term } from "../../../src/base/ids.js";
-import { EntryKind, type EntryKindCode } from "../../../src/base/records/entry-kind.js";
-import type { Configuration, LogPosition, Message, QuorumSet } from "../../../src/core/consensus/types.js";
-import type { EntryFacts, FinalReplica, ReplicaView } from "./observations.js";
-import { ReplicaSetChecker } from "./replica-set-checker.js";
-import type { RecordOptions } from "./replica-set-record.js";
+import { logIndex, nodeId, offset, replicaId, term } from "../../../src/base/ids.ts";
+import { EntryKind, type EntryKindCode } from "../../../src/base/records/entry-kind.ts";
+import type { Configuration, LogPosition, Message, QuorumSet } from "../../../src/core/consensus/types.ts";
+import type { EntryFacts, FinalReplica, ReplicaView } from "./observations.ts";
+import { ReplicaSetChecker } from "./replica-set-checker.ts";
+import type { RecordOptions } from "./replica-set-record.ts";
 
 const membersOf = (ids: readonly number[]): QuorumSet["voters"] =>
   ids.map((id) => ({ replicaId: replicaId(id), nodeId: nodeId(id) }));

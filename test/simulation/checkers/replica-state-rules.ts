@@ -2,11 +2,11 @@
  * The rules for the state of a running replica: no value goes back, a term has one leader, which has all committed
  * entries, and W disks have each of them.
  */
-import { type LogIndex, logIndex, type ReplicaId, type Term } from "../../../src/base/ids.js";
-import type { Configuration, LogPosition, QuorumSet } from "../../../src/core/consensus/types.js";
-import type { EntryFacts, ReplicaView } from "./observations.js";
-import { type ReplicaSetRecord, show } from "./replica-set-record.js";
-import type { ReplicaState, TrackedReplica } from "./tracked-replica.js";
+import { type LogIndex, logIndex, type ReplicaId, type Term } from "../../../src/base/ids.ts";
+import type { Configuration, LogPosition, QuorumSet } from "../../../src/core/consensus/types.ts";
+import type { EntryFacts, ReplicaView } from "./observations.ts";
+import { type ReplicaSetRecord, show } from "./replica-set-record.ts";
+import type { ReplicaState, TrackedReplica } from "./tracked-replica.ts";
 
 const NEVER_BACK = "term, commit index and high watermark never go back";
 

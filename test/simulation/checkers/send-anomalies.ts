@@ -1,5 +1,5 @@
-import type { Anomaly, Send } from "./client-history.js";
-import type { PartitionHistory, VersionOrder } from "./partition-history.js";
+import type { Anomaly, Send } from "./client-history.ts";
+import type { PartitionHistory, VersionOrder } from "./partition-history.ts";
 
 interface Acknowledged {
   readonly send: Send;

@@ -4,11 +4,11 @@ import {
   type FrameHeader,
   isContentIntact,
   readFrameHeader,
-} from "../../../src/base/records/frame-codec.js";
-import { decodeCheckedJson } from "../../../src/core/storage/checked-json.js";
-import { logKeyOf, type ReplicaRecord } from "../../../src/core/storage/replica-store.js";
-import { decodeSegmentHeader, SEGMENT_HEADER_BYTES } from "../../../src/core/storage/segments/segment.js";
-import type { SimDisk } from "../disk/sim-disk.js";
+} from "../../../src/base/records/frame-codec.ts";
+import { decodeCheckedJson } from "../../../src/core/storage/checked-json.ts";
+import { logKeyOf, type ReplicaRecord } from "../../../src/core/storage/replica-store.ts";
+import { decodeSegmentHeader, SEGMENT_HEADER_BYTES } from "../../../src/core/storage/segments/segment.ts";
+import type { SimDisk } from "../disk/sim-disk.ts";
 
 export interface StoredEntry {
   readonly path: string;

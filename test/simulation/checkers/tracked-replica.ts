@@ -6,10 +6,10 @@ import {
   type ReplicaId,
   type Term,
   term,
-} from "../../../src/base/ids.js";
-import type { Configuration, HardState, LogPosition, Role } from "../../../src/core/consensus/types.js";
-import type { FoundReplica, ReplicaView } from "./observations.js";
-import { ReplicaLog } from "./replica-log.js";
+} from "../../../src/base/ids.ts";
+import type { Configuration, HardState, LogPosition, Role } from "../../../src/core/consensus/types.ts";
+import type { FoundReplica, ReplicaView } from "./observations.ts";
+import { ReplicaLog } from "./replica-log.ts";
 
 /** The state of a running replica when it was last observed. */
 export interface ReplicaState {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset, replicaId } from "../../../src/base/ids.js";
-import type { Log, LogSettings } from "../../../src/core/storage/log.js";
-import { frames } from "../../support/frames.js";
-import { JournalDisk } from "../../support/journal-disk.js";
-import { at, ReplicaSetScript } from "./replica-set-script.js";
-import { watchLog } from "./watch-log.js";
+import { logIndex, offset, replicaId } from "../../../src/base/ids.ts";
+import type { Log, LogSettings } from "../../../src/core/storage/log.ts";
+import { frames } from "../../support/frames.ts";
+import { JournalDisk } from "../../support/journal-disk.ts";
+import { at, ReplicaSetScript } from "./replica-set-script.ts";
+import { watchLog } from "./watch-log.ts";
 
 /** Returns a watched log whose first segment ends with entry 1, and the drops that its checker has learned of. */
 async function watched(flush: LogSettings["flush"]): Promise<{ disk: JournalDisk; log: Log; drops: number[] }> {

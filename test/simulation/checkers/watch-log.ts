@@ -1,9 +1,9 @@
-import { type LogIndex, logIndex, type ReplicaId } from "../../../src/base/ids.js";
-import type { LogPosition } from "../../../src/core/consensus/types.js";
-import type { Log } from "../../../src/core/storage/log.js";
-import type { DurableEntries } from "./durable-entries.js";
-import { factsOf } from "./entry-facts.js";
-import type { ReplicaSetChecker } from "./replica-set-checker.js";
+import { type LogIndex, logIndex, type ReplicaId } from "../../../src/base/ids.ts";
+import type { LogPosition } from "../../../src/core/consensus/types.ts";
+import type { Log } from "../../../src/core/storage/log.ts";
+import type { DurableEntries } from "./durable-entries.ts";
+import { factsOf } from "./entry-facts.ts";
+import type { ReplicaSetChecker } from "./replica-set-checker.ts";
 
 export interface LogWatch {
   readonly id: ReplicaId;

@@ -1,6 +1,6 @@
-import type { Call, Done } from "../../../src/testing/disk/image-files.js";
-import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
-import type { SimDisk } from "./sim-disk.js";
+import type { Call, Done } from "../../../src/testing/disk/image-files.ts";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.ts";
+import type { SimDisk } from "./sim-disk.ts";
 
 /**
  * The calls of one process to a disk. Each call takes effect at the end of its duration and is then answered, if the

@@ -1,5 +1,5 @@
-import type { Operation } from "../../../src/testing/disk/image-files.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import type { Operation } from "../../../src/testing/disk/image-files.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
 
 /** Calls that wait for the platter, one after the other. All others use the page cache and overlap. */
 const USES_PLATTER: ReadonlySet<Operation> = new Set<Operation>([

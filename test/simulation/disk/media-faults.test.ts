@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DiskImage } from "../../../src/testing/disk/disk-image.js";
-import { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import { MediaFaults } from "./media-faults.js";
+import { DiskImage } from "../../../src/testing/disk/disk-image.ts";
+import { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import { MediaFaults } from "./media-faults.ts";
 
 const SECTOR = 512;
 const PATH = "/data/a";

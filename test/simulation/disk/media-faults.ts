@@ -1,6 +1,6 @@
-import type { DiskImage } from "../../../src/testing/disk/disk-image.js";
-import type { Inode, Layer } from "../../../src/testing/disk/inode.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import type { DiskImage } from "../../../src/testing/disk/disk-image.ts";
+import type { Inode, Layer } from "../../../src/testing/disk/inode.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
 
 /** Selects the files that a fault may affect. */
 export type Where = (path: string) => boolean;

@@ -1,10 +1,10 @@
-import { QuireError } from "../../../src/base/errors.js";
-import type { Change, Database } from "../../../src/core/storage/database/database.js";
-import { failure } from "../../../src/testing/disk/disk-image.js";
-import type { Call } from "../../../src/testing/disk/image-files.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
-import type { DiskCalls } from "./disk-calls.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import type { Change, Database } from "../../../src/core/storage/database/database.ts";
+import { failure } from "../../../src/testing/disk/disk-image.ts";
+import type { Call } from "../../../src/testing/disk/image-files.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.ts";
+import type { DiskCalls } from "./disk-calls.ts";
 
 const UNDO_MAX = 64;
 const ENDED = "LevelDB ended with SIGKILL";

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../../src/base/ids.js";
-import type { OpenFile } from "../../../src/core/storage/files.js";
-import { readFully, syncFile, writeFully } from "../../../src/core/storage/files.js";
-import type { Snapshot } from "../../../src/core/storage/replica-store.js";
-import { Machine } from "../../../src/testing/kernel/machine.js";
-import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
-import { World } from "../kernel/world.js";
-import { SimDisk } from "./sim-disk.js";
+import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../../src/base/ids.ts";
+import type { OpenFile } from "../../../src/core/storage/files.ts";
+import { readFully, syncFile, writeFully } from "../../../src/core/storage/files.ts";
+import type { Snapshot } from "../../../src/core/storage/replica-store.ts";
+import { Machine } from "../../../src/testing/kernel/machine.ts";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.ts";
+import { World } from "../kernel/world.ts";
+import { SimDisk } from "./sim-disk.ts";
 
 const SET = replicaSetId(1);
 const member = { replicaId: replicaId(1), nodeId: nodeId(1) };

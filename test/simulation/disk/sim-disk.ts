@@ -1,20 +1,20 @@
-import { assert } from "../../../src/base/assert.js";
-import { QuireError } from "../../../src/base/errors.js";
-import type { Database, Databases } from "../../../src/core/storage/database/database.js";
-import { openStoreIn } from "../../../src/core/storage/database/level-store.js";
-import type { Files } from "../../../src/core/storage/files.js";
-import type { OpenStore } from "../../../src/core/storage/replica-store.js";
-import { DiskImage, type Fault } from "../../../src/testing/disk/disk-image.js";
-import { type Call, type Done, type Operation, perform } from "../../../src/testing/disk/image-files.js";
-import type { Machine } from "../../../src/testing/kernel/machine.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
-import type { World } from "../kernel/world.js";
-import { DiskCalls } from "./disk-calls.js";
-import { DiskSpeed } from "./disk-speed.js";
-import { MediaFaults, type Where } from "./media-faults.js";
-import { DatabaseImage, databaseDamaged, SimDatabase } from "./sim-database.js";
-import { SimFiles } from "./sim-files.js";
+import { assert } from "../../../src/base/assert.ts";
+import { QuireError } from "../../../src/base/errors.ts";
+import type { Database, Databases } from "../../../src/core/storage/database/database.ts";
+import { openStoreIn } from "../../../src/core/storage/database/level-store.ts";
+import type { Files } from "../../../src/core/storage/files.ts";
+import type { OpenStore } from "../../../src/core/storage/replica-store.ts";
+import { DiskImage, type Fault } from "../../../src/testing/disk/disk-image.ts";
+import { type Call, type Done, type Operation, perform } from "../../../src/testing/disk/image-files.ts";
+import type { Machine } from "../../../src/testing/kernel/machine.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.ts";
+import type { World } from "../kernel/world.ts";
+import { DiskCalls } from "./disk-calls.ts";
+import { DiskSpeed } from "./disk-speed.ts";
+import { MediaFaults, type Where } from "./media-faults.ts";
+import { DatabaseImage, databaseDamaged, SimDatabase } from "./sim-database.ts";
+import { SimFiles } from "./sim-files.ts";
 
 export interface SimDiskOptions {
   readonly world: World;

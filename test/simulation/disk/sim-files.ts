@@ -1,7 +1,7 @@
-import type { DiskImage } from "../../../src/testing/disk/disk-image.js";
-import { type Call, type Done, ImageFiles } from "../../../src/testing/disk/image-files.js";
-import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
-import type { DiskCalls } from "./disk-calls.js";
+import type { DiskImage } from "../../../src/testing/disk/disk-image.ts";
+import { type Call, type Done, ImageFiles } from "../../../src/testing/disk/image-files.ts";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.ts";
+import type { DiskCalls } from "./disk-calls.ts";
 
 const BOOT_ID = "/proc/sys/kernel/random/boot_id";
 

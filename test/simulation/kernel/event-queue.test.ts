@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Actor, EventQueue, type SimEvent } from "../../../src/testing/kernel/event-queue.js";
-import { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import { type Actor, EventQueue, type SimEvent } from "../../../src/testing/kernel/event-queue.ts";
+import { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
 
 const actor: Actor = { name: "a", deliver: (run) => run() };
 const add = (queue: EventQueue, atMs: number): SimEvent =>

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { pbkdf2, randomBytes, randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { World } from "./world.js";
+import { World } from "./world.ts";
 
 const FORBIDDEN: readonly (readonly [string, () => unknown])[] = [
   ["Date.now", () => Date.now()],

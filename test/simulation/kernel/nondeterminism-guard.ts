@@ -7,7 +7,7 @@ import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers";
 import timersPromises from "node:timers/promises";
 import zlib from "node:zlib";
-import type { Random } from "../../../src/base/ports.js";
+import type { Random } from "../../../src/base/ports.ts";
 
 /** The originals, for the kernel and for measuring the duration of a run. */
 export const real = {

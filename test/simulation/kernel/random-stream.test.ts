@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
 
 const draws = (random: RandomStream, count = 20): number[] =>
   Array.from({ length: count }, () => random.below(1_000_000));

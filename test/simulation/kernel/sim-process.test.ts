@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Machine } from "../../../src/testing/kernel/machine.js";
-import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
-import { World } from "./world.js";
+import { Machine } from "../../../src/testing/kernel/machine.ts";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.ts";
+import { World } from "./world.ts";
 
 function begin(): { world: World; machine: Machine; process: SimProcess } {
   const world = new World({ seed: 11 });

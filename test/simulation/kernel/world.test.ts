@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { World } from "./world.js";
+import { World } from "./world.ts";
 
 test("an event and all promise jobs that it causes end before the next event starts", async () => {
   const world = new World({ seed: 1 });

@@ -1,7 +1,7 @@
-import { assert } from "../../../src/base/assert.js";
-import type { Actor, SimEvent } from "../../../src/testing/kernel/event-queue.js";
-import { Timeline } from "../../../src/testing/kernel/timeline.js";
-import { forbidNondeterminism, real, suspendGuard } from "./nondeterminism-guard.js";
+import { assert } from "../../../src/base/assert.ts";
+import type { Actor, SimEvent } from "../../../src/testing/kernel/event-queue.ts";
+import { Timeline } from "../../../src/testing/kernel/timeline.ts";
+import { forbidNondeterminism, real, suspendGuard } from "./nondeterminism-guard.ts";
 
 /** Events per turn of the real event loop. Between turns, Node handles signals. */
 const TURN_EVENTS = 256;

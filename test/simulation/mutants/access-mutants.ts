@@ -1,4 +1,4 @@
-import { inMix, type Mutant, mutantsOf } from "./mutant.js";
+import { inMix, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("access");
 
@@ -6,7 +6,7 @@ export const accessMutants: readonly Mutant[] = [
   inMix(
     ["rules"],
     mutant("a denial of a topic does not hold for its dead letters", [
-      "server/security/user-permissions.js",
+      "server/security/user-permissions.ts",
       " && !deniesSource(this.#options.access, ruleLists, permission)",
       "",
     ]),
@@ -14,7 +14,7 @@ export const accessMutants: readonly Mutant[] = [
   inMix(
     ["rules"],
     mutant("an open stream ignores a change of the rules", [
-      "server/security/user-permissions.js",
+      "server/security/user-permissions.ts",
       "if (this.ruleLists === known && ",
       "if (",
     ]),
@@ -22,7 +22,7 @@ export const accessMutants: readonly Mutant[] = [
   inMix(
     ["rules"],
     mutant("a denial of a name also denies the names that begin like it", [
-      "base/access/access.js",
+      "base/access/access.ts",
       ": pattern === name",
       ": name.startsWith(pattern)",
     ]),
@@ -30,7 +30,7 @@ export const accessMutants: readonly Mutant[] = [
   inMix(
     ["quotas"],
     mutant("the quota of a client id does not apply", [
-      "server/security/quotas/precedence.js",
+      "server/security/quotas/precedence.ts",
       '[clientId, "*"]',
       '["*"]',
     ]),

@@ -1,7 +1,7 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("operations");
-const file = (name: string): string => `core/broker/tiers/${name}.js`;
+const file = (name: string): string => `core/broker/tiers/${name}.ts`;
 
 const byTest: Record<string, readonly Mutant[]> = {
   "test/core/broker/store-claim.test.ts": [
@@ -20,7 +20,7 @@ const byTest: Record<string, readonly Mutant[]> = {
   "test/simulation/scenarios/tier-attach.slow.test.ts": [
     mutant("a deleted topic is searched only once", [file("owner/topic-purge"), "? 0 : former.empty + 1", "? 99 : 99"]),
     mutant("deleting a read-only topic deletes its objects", [
-      "core/cluster/metadata/store-section.js",
+      "core/cluster/metadata/store-section.ts",
       " && isReadOnly !== true",
       "",
     ]),

@@ -1,9 +1,9 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("queues");
 
-const RUNNER = "client/queue/job-runner.js";
-const SLOTS = "client/queue/batch-slots.js";
+const RUNNER = "client/queue/job-runner.ts";
+const SLOTS = "client/queue/batch-slots.ts";
 
 const SCENARIOS = "test/simulation/scenarios/job-batches.slow.test.ts";
 const SUSPECT_SCENARIOS = "test/simulation/scenarios/suspect-jobs.test.ts";
@@ -13,7 +13,7 @@ export const batchMutants: readonly Mutant[] = [
   leftTo(
     SCENARIOS,
     mutant("a worker fetches fewer jobs than a large batch needs", [
-      "client/queue/job-window.js",
+      "client/queue/job-window.ts",
       "Math.max(UNSTARTED_MIN, batchSize)",
       "UNSTARTED_MIN",
     ]),
@@ -26,7 +26,7 @@ export const batchMutants: readonly Mutant[] = [
   leftTo(
     TESTS,
     mutant("an error that a batch returns counts as a result", [
-      "client/queue/batch-call.js",
+      "client/queue/batch-call.ts",
       "member.reject(failure.reason)",
       "member.resolve()",
     ]),

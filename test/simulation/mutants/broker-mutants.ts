@@ -1,18 +1,18 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("broker");
 
 export const brokerMutants: readonly Mutant[] = [
   mutant("a batch is acknowledged when only the leader has it on disk", [
-    "core/broker/write/pending-produce.js",
+    "core/broker/write/pending-produce.ts",
     'if (acks === "leader")',
     "if (true)",
   ]),
   mutant(
     "readers get uncommitted records",
-    ["core/replica/replica.js", "return this.#runner.state.nextOffset;", "return this.log.endOffset;"],
+    ["core/replica/replica.ts", "return this.#runner.state.nextOffset;", "return this.log.endOffset;"],
     [
-      "core/broker/read/cursor.js",
+      "core/broker/read/cursor.ts",
       "const through = this.#lastReadableIndex(replica);",
       "const through = replica.log.lastIndex;",
     ],
@@ -20,7 +20,7 @@ export const brokerMutants: readonly Mutant[] = [
   leftTo(
     "test/api/produce-stream.slow.test.ts",
     mutant("the broker accepts batches of a run after a refused one", [
-      "server/routing/runs.js",
+      "server/routing/runs.ts",
       "if (run.isBroken)",
       "if (false)",
     ]),
@@ -28,85 +28,85 @@ export const brokerMutants: readonly Mutant[] = [
   leftTo(
     "test/core/broker/write/produce.test.ts",
     mutant("a run continues in another term", [
-      "core/broker/write/admit-batch.js",
+      "core/broker/write/admit-batch.ts",
       "request.ifTerm !== undefined && request.ifTerm !== replica.term",
       "false",
     ]),
   ),
   mutant("a trim exceeds the high watermark", [
-    "core/broker/retention/trim.js",
+    "core/broker/retention/trim.ts",
     "proposeTrim(options, at, end)",
     "proposeTrim(options, at, replica.log.endOffset)",
   ]),
   mutant("a retried batch is written again", [
-    "core/broker/producers/sequence-check.js",
+    "core/broker/producers/sequence-check.ts",
     "if (batch.baseSequence < next)",
     "if (false)",
   ]),
   mutant(
     "a new leader forgets the sequences of producers",
     [
-      "core/broker/producers/sequence-check.js",
+      "core/broker/producers/sequence-check.ts",
       "this.#table = partition.states.stateOf(ProducerTable);",
       "this.#table = partition.states.stateOf(ProducerTable);\n        this.#table.clear();",
     ],
     [
-      "core/broker/producers/sequence-check.js",
+      "core/broker/producers/sequence-check.ts",
       "if (batch.baseSequence > next)",
       "if (last !== undefined && batch.baseSequence > next)",
     ],
   ),
   mutant(
     "an older epoch of a producer is accepted",
-    ["core/broker/producers/sequence-check.js", "if (epoch < Math.max(named, current ?? 0))", "if (false)"],
+    ["core/broker/producers/sequence-check.ts", "if (epoch < Math.max(named, current ?? 0))", "if (false)"],
     [
-      "core/broker/producers/sequence-check.js",
+      "core/broker/producers/sequence-check.ts",
       "if (batch.baseSequence > next)",
       "if (last !== undefined && batch.baseSequence > next)",
     ],
   ),
   mutant("a batch after a gap in the sequence is accepted", [
-    "core/broker/producers/sequence-check.js",
+    "core/broker/producers/sequence-check.ts",
     "if (batch.baseSequence > next)",
     "if (false)",
   ]),
   mutant("a leader checks sequences before it has applied the entries of former leaders", [
-    "core/broker/write/admit-batch.js",
+    "core/broker/write/admit-batch.ts",
     "request.batch.producerId === 0",
     "true",
   ]),
   mutant("a retry gets the offset of the newest batch", [
-    "core/broker/producers/sequence-check.js",
+    "core/broker/producers/sequence-check.ts",
     'return { kind: "written", original: written };',
     'return { kind: "written", original: known.batches.at(-1) };',
   ]),
   mutant("replicas ignore the producers of a merged batch", [
-    "core/broker/producers/producers-module.js",
+    "core/broker/producers/producers-module.ts",
     "|| isMerged(frame)",
     "",
   ]),
   mutant("all parts of a merged batch get its first offset", [
-    "core/broker/merge/batch-merger.js",
+    "core/broker/merge/batch-merger.ts",
     "records += part.proposal.batch.recordCount;",
     "",
   ]),
   leftTo(
     "test/core/replica/leadership.test.ts",
     mutant("waiting entries are proposed in a later term", [
-      "core/replica/leadership.js",
+      "core/replica/leadership.ts",
       "this.isPresent || this.#replica",
       "true || this.#replica",
     ]),
   ),
   mutant("a snapshot does not contain the producers", [
-    "core/broker/producers/producer-table.js",
+    "core/broker/producers/producer-table.ts",
     "return this.size === 0 && this.#timeMs === 0;",
     "return true;",
   ]),
   leftTo(
     "test/simulation/scenarios/kafka-clients.slow.test.ts",
     mutant("the batch of a Kafka client loses its producer id", [
-      "protocols/kafka/listener/records/offer-kafka-batch.js",
+      "protocols/kafka/listener/records/offer-kafka-batch.ts",
       "Math.max(0, readInt64BE(bytes, At.producerId))",
       "0",
     ]),

@@ -1,9 +1,9 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("compaction");
 
-const PASS = "core/broker/compaction/pass.js";
-const STATE = "core/broker/compaction/pass-state.js";
+const PASS = "core/broker/compaction/pass.ts";
+const STATE = "core/broker/compaction/pass-state.ts";
 
 const leftToTests = [
   mutant("compaction removes the latest record of a key", [PASS, "this.#replaced.has(offset)", "true"]),
@@ -19,7 +19,7 @@ const leftToTests = [
     "",
   ]),
   mutant("the log is cut after chunks that are still needed", [
-    "core/broker/compaction/chunk-directory.js",
+    "core/broker/compaction/chunk-directory.ts",
     "Math.min(oldest, index)",
     "oldest",
   ]),
@@ -33,19 +33,19 @@ export const compactionMutants: readonly Mutant[] = [
   ]),
   mutant("compaction keeps older records that were replaced", [PASS, "?? -1) > offset;", "?? -1) > offset + 1e9;"]),
   mutant("compaction keeps aborted records", [
-    "core/broker/compaction/pass-log.js",
+    "core/broker/compaction/pass-log.ts",
     "frame.isTransactional && aborted",
     "false && aborted",
   ]),
   mutant("compaction ignores compactionLagMs", [
-    "core/broker/compaction/compactor.js",
+    "core/broker/compaction/compactor.ts",
     "compactionLagMs === 0 ||",
     "true ||",
   ]),
   leftTo(
     "test/client/table/table.test.ts",
     mutant("a table that may have missed a tombstone does not read again", [
-      "client/table/catch-up.js",
+      "client/table/catch-up.ts",
       "progress.mayHaveMissedTombstone(tombstoneRetentionMs)",
       "false",
     ]),

@@ -1,4 +1,4 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("consensus");
 const SLEEP = "test/core/consensus/reads-and-sleep.test.ts";
@@ -13,7 +13,7 @@ export const consensusMutants: readonly Mutant[] = [
   leftTo(
     SLEEP,
     mutant("a sleeping leader that loses its quorum sleeps on", [
-      "core/consensus/leader.js",
+      "core/consensus/leader.ts",
       "!leadership.isAsleep || !hasLinksToQuorum(state, leadership)",
       "!leadership.isAsleep",
     ]),
@@ -21,7 +21,7 @@ export const consensusMutants: readonly Mutant[] = [
   leftTo(
     "test/core/consensus/reads-and-sleep.test.ts",
     mutant("rule 9: a candidate remembers the read confirmations of its former leader", [
-      "core/consensus/candidate.js",
+      "core/consensus/candidate.ts",
       "    forgetFormerLeader(state);\n",
       "",
     ]),
@@ -29,7 +29,7 @@ export const consensusMutants: readonly Mutant[] = [
   leftTo(
     SCENARIOS,
     mutant("rule 5: voters that hear from a leader grant pre-votes", [
-      "core/consensus/voter.js",
+      "core/consensus/voter.ts",
       "&& !shieldsLeader(state) && acceptsLog(state, last)",
       "&& acceptsLog(state, last)",
     ]),
@@ -37,7 +37,7 @@ export const consensusMutants: readonly Mutant[] = [
   leftTo(
     SCENARIOS,
     mutant("rule 5: a leader without a quorum does not step down", [
-      "core/consensus/leader.js",
+      "core/consensus/leader.ts",
       "const reachesQuorum = (state, { progress }) => ",
       "const reachesQuorum = (state, { progress }) => true || ",
     ]),
@@ -45,7 +45,7 @@ export const consensusMutants: readonly Mutant[] = [
   leftTo(
     SCENARIOS,
     mutant("rule 8: the target of a transfer starts its election before it has all entries", [
-      "core/consensus/leader-transfer.js",
+      "core/consensus/leader-transfer.ts",
       "if (target?.match !== state.log.lastIndex)",
       "if (target === undefined)",
     ]),
@@ -53,7 +53,7 @@ export const consensusMutants: readonly Mutant[] = [
   leftTo(
     SCENARIOS,
     mutant("rule 8: a leadership transfer never times out", [
-      "core/consensus/leader-transfer.js",
+      "core/consensus/leader-transfer.ts",
       "if (transfer.ticks >= state.options.electionTicks || leadership.progress.get(transfer.to) === undefined)",
       "if (false)",
     ]),
@@ -61,7 +61,7 @@ export const consensusMutants: readonly Mutant[] = [
   leftTo(
     "test/core/consensus/doubt.test.ts",
     mutant("rule 10: a doubt ends by the replica's own W while others use a lower one", [
-      "core/consensus/doubt.js",
+      "core/consensus/doubt.ts",
       "[own.configuration, ...differing].every(",
       "[own.configuration].every(",
     ]),
@@ -69,7 +69,7 @@ export const consensusMutants: readonly Mutant[] = [
   leftTo(
     SLEEP,
     mutant("a report from another term puts a follower to sleep", [
-      "core/consensus/leader-failure.js",
+      "core/consensus/leader-failure.ts",
       " || term !== termOf(state)",
       "",
     ]),
@@ -77,7 +77,7 @@ export const consensusMutants: readonly Mutant[] = [
   leftTo(
     SLEEP,
     mutant("a busy replica set sleeps as early as an idle one", [
-      "core/consensus/quiescence.js",
+      "core/consensus/quiescence.ts",
       "leadership.idleTicksMax - leadership.idleTicks + 1",
       "quiesceTicksMin",
     ]),
@@ -85,7 +85,7 @@ export const consensusMutants: readonly Mutant[] = [
   leftTo(
     "test/core/consensus/replication.test.ts",
     mutant("a commit is announced to a member that lacks the entry", [
-      "core/consensus/replication.js",
+      "core/consensus/replication.ts",
       "match < commit ? match : commit",
       "commit",
     ]),

@@ -1,10 +1,10 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("queues");
 
-const JOB = "core/broker/queues/flows/flow-job.js";
-const STATE = "core/broker/queues/flows/flow-state.js";
-const RUNNER = "core/broker/queues/flows/flow-runner.js";
+const JOB = "core/broker/queues/flows/flow-job.ts";
+const STATE = "core/broker/queues/flows/flow-state.ts";
+const RUNNER = "core/broker/queues/flows/flow-runner.ts";
 
 const inState = [
   mutant("a parent in a flow becomes due a second time", [JOB, "this.unmet > 0 && ", ""]),
@@ -15,7 +15,7 @@ const inState = [
 
 const inScenarios = [
   mutant("a retried parent in a flow runs before its children", [
-    "core/broker/queues/dispatch/job-drafter.js",
+    "core/broker/queues/dispatch/job-drafter.ts",
     "inFlow.unmet > 0",
     "false",
   ]),

@@ -1,8 +1,8 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("streams");
 const inFolder = (name: string, file: string, find: string, replace: string): Mutant =>
-  mutant(`follow: ${name}`, [`server/routing/streams/follow/${file}.js`, find, replace]);
+  mutant(`follow: ${name}`, [`server/routing/streams/follow/${file}.ts`, find, replace]);
 
 const STEPS = "test/simulation/scenarios/follow-steps.slow.test.ts";
 const SCENARIOS = "test/simulation/scenarios/follow.slow.test.ts";
@@ -68,7 +68,7 @@ export const followMutants: readonly Mutant[] = [
   leftTo(
     RULES,
     mutant("follow: a topic is looked up before the permission is checked", [
-      "server/routing/streams/follow.js",
+      "server/routing/streams/follow.ts",
       "await call.require(needed);",
       "",
     ]),
@@ -152,7 +152,7 @@ export const followMutants: readonly Mutant[] = [
   leftTo(
     STREAM,
     mutant("follow: a divided batch reports its end too early", [
-      "api/follow/follow-stream.js",
+      "api/follow/follow-stream.ts",
       "this.#offsets.set(partition, baseOffset + next);",
       "this.#offsets.set(partition, baseOffset + batch.recordCount);",
     ]),
@@ -160,7 +160,7 @@ export const followMutants: readonly Mutant[] = [
   leftTo(
     STREAM,
     mutant("follow: a stream sends to a client that does not read", [
-      "api/follow/follow-stream.js",
+      "api/follow/follow-stream.ts",
       "while (!this.#hasRoom())",
       "while (false)",
     ]),
@@ -168,7 +168,7 @@ export const followMutants: readonly Mutant[] = [
   leftTo(
     GRANTS,
     mutant("follow: a read from disk holds up the other partitions of a broker", [
-      "api/subscribe-stream.js",
+      "api/subscribe-stream.ts",
       "subscription.hasOwnCredit && ",
       "false && ",
     ]),

@@ -1,19 +1,19 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("growth");
 
 const QUEUES = "core/broker/queues";
-const IDS = `${QUEUES}/ids/batch-ids.js`;
-const DESCRIBE = `${QUEUES}/ids/describe-ids.js`;
-const INHERITED = `${QUEUES}/ids/inherited-jobs.js`;
-const INTAKE = `${QUEUES}/leader/job-intake.js`;
-const QUESTIONS = "core/broker/write/id-questions.js";
-const FIND = "server/routing/queues/results/find-jobs.js";
+const IDS = `${QUEUES}/ids/batch-ids.ts`;
+const DESCRIBE = `${QUEUES}/ids/describe-ids.ts`;
+const INHERITED = `${QUEUES}/ids/inherited-jobs.ts`;
+const INTAKE = `${QUEUES}/leader/job-intake.ts`;
+const QUESTIONS = "core/broker/write/id-questions.ts";
+const FIND = "server/routing/queues/results/find-jobs.ts";
 
 /** Breaks the rules about growth in src/core/broker/queues/ids/README.md. */
 export const grownIdMutants: readonly Mutant[] = [
   mutant("only the parent is asked about job ids", [
-    `${QUEUES}/ids/ancestor-ids.js`,
+    `${QUEUES}/ids/ancestor-ids.ts`,
     "ancestorsOf(topic, this.#partition.partition)",
     "ancestorsOf(topic, this.#partition.partition).slice(0, 1)",
   ]),
@@ -28,7 +28,7 @@ export const grownIdMutants: readonly Mutant[] = [
     "true",
   ]),
   mutant("a replacement runs before its ancestor knows it", [
-    `${QUEUES}/ids/offered-offset.js`,
+    `${QUEUES}/ids/offered-offset.ts`,
     "state.idEffects.firstOwed",
     "Infinity",
   ]),

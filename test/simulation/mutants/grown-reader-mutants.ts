@@ -1,12 +1,12 @@
-import { inMix, leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { inMix, leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("growth");
 
-const CHILDREN = "core/broker/groups/waiting-children.js";
-const DISTANCE = "core/broker/read/fence-distance.js";
-const FEED = "client/table/table-feed.js";
-const CATCH_UP = "client/table/catch-up.js";
-const FOLLOW = "server/routing/streams/follow/topic-reader.js";
+const CHILDREN = "core/broker/groups/waiting-children.ts";
+const DISTANCE = "core/broker/read/fence-distance.ts";
+const FEED = "client/table/table-feed.ts";
+const CATCH_UP = "client/table/catch-up.ts";
+const FOLLOW = "server/routing/streams/follow/topic-reader.ts";
 
 /** Breaks the rule that a child is delivered only after the fences of its ancestors. */
 export const grownReaderMutants: readonly Mutant[] = [
@@ -19,27 +19,27 @@ export const grownReaderMutants: readonly Mutant[] = [
       "false",
     ]),
   ),
-  mutant("a reader holds no child", ["client/read/reader.js", "keepsKeyOrder: true", "keepsKeyOrder: false"]),
+  mutant("a reader holds no child", ["client/read/reader.ts", "keepsKeyOrder: true", "keepsKeyOrder: false"]),
   ...[
     mutant("a group passes a fence one record early", [DISTANCE, "next >= fence", "next >= fence - 1"]),
     mutant("aborted records hold a child", [DISTANCE, "abortedOffsets(replica).nextGap(", "("]),
     mutant("compacted records hold a child", [DISTANCE, "next < Math.min(fence,", "0 > Math.min(fence,"]),
     mutant("a child is released before its fence is recorded", [
-      "server/routing/find-waits.js",
+      "server/routing/find-waits.ts",
       "fence ?? Number.POSITIVE_INFINITY",
       "fence ?? 0",
     ]),
     mutant("a new coordinator takes children from their owners", [CHILDREN, "|| isOwned(id) ||", "||"]),
-    mutant("a commit ahead reaches a fence", ["client/consume/partition-processor.js", "batchEnd - 1", "batchEnd"]),
+    mutant("a commit ahead reaches a fence", ["client/consume/partition-processor.ts", "batchEnd - 1", "batchEnd"]),
   ].map((each) => leftTo("test/client/consume/grown-topics.slow.test.ts", each)),
   ...[
     mutant("a child's record leaves the row before the fence", [
-      "client/table/apply-record.js",
+      "client/table/apply-record.ts",
       "ancestors.length === 0",
       "true",
     ]),
     mutant("a table writes a tombstone behind a fence", [
-      "client/table/table.js",
+      "client/table/table.ts",
       "!isBeforeFence(row, ancestors)",
       "true",
     ]),
@@ -53,7 +53,7 @@ export const grownReaderMutants: readonly Mutant[] = [
   leftTo(
     "test/client/read/offset-lookup.test.ts",
     mutant("a parent's end is found before its child's", [
-      "client/read/offset-lookup.js",
+      "client/read/offset-lookup.ts",
       "children.length > 0",
       "false",
     ]),

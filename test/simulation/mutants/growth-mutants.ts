@@ -1,11 +1,11 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("growth");
 
-const ADMIT = "core/broker/write/admit-batch.js";
-const REFUSAL = "core/broker/growth/fence-refusal.js";
-const WRITER = "core/broker/growth/fence-writer.js";
-const JOB = "server/routing/growth/growth-job.js";
+const ADMIT = "core/broker/write/admit-batch.ts";
+const REFUSAL = "core/broker/growth/fence-refusal.ts";
+const WRITER = "core/broker/growth/fence-writer.ts";
+const JOB = "server/routing/growth/growth-job.ts";
 const LEADER_TESTS = "test/core/broker/growth/fence.test.ts";
 const SCENARIOS = "test/simulation/scenarios/growth.slow.test.ts";
 
@@ -26,7 +26,7 @@ export const growthMutants: readonly Mutant[] = [
     mutant("a given fence refuses nothing", [REFUSAL, ": 0, recorded)", ": 0, 0)"]),
     mutant("a fence outlives its growth after a recovery", [REFUSAL, "state.clusterId === view.clusterId", "true"]),
     mutant("a child opens before its fence is recorded", [
-      "core/broker/write/check-room.js",
+      "core/broker/write/check-room.ts",
       "!isOpen(topic, at.partition)",
       "false",
     ]),

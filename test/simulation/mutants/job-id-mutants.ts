@@ -1,12 +1,12 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("queues");
 
-const IDS = "core/broker/queues/ids/batch-ids.js";
-const INTAKE = "core/broker/queues/leader/job-intake.js";
-const STATE = "core/broker/queues/state/queue-state.js";
-const NOTES = "core/broker/queues/state/note-jobs.js";
-const LEASES = "core/broker/queues/dispatch/group-leases.js";
+const IDS = "core/broker/queues/ids/batch-ids.ts";
+const INTAKE = "core/broker/queues/leader/job-intake.ts";
+const STATE = "core/broker/queues/state/queue-state.ts";
+const NOTES = "core/broker/queues/state/note-jobs.ts";
+const LEASES = "core/broker/queues/dispatch/group-leases.ts";
 
 /** Breaks the rules in src/core/broker/queues/ids/README.md. */
 export const jobIdMutants: readonly Mutant[] = [
@@ -22,7 +22,7 @@ export const jobIdMutants: readonly Mutant[] = [
   mutant("a replacement overtakes a lingering grant", [INTAKE, "this.#partition.writer.flush()", "void 0"]),
   mutant("a job is delivered while it is being replaced", [INTAKE, "this.#replacing.has(offset)", "false"]),
   mutant("a replaced job is retried", [
-    "core/broker/queues/state/group-steps.js",
+    "core/broker/queues/state/group-steps.ts",
     "this.#context.replaced?.has(offset)",
     "false",
   ]),
@@ -33,7 +33,7 @@ export const jobIdMutants: readonly Mutant[] = [
     "applyIdEffect(state, baseOffset + job.position, job, entry)",
   ]),
   mutant("a job begins while a transaction replaces it", [
-    "core/broker/queues/dispatch/job-drafter.js",
+    "core/broker/queues/dispatch/job-drafter.ts",
     "partition.state.idEffects.isDoomed(offset)",
     "false",
   ]),
@@ -42,7 +42,7 @@ export const jobIdMutants: readonly Mutant[] = [
   mutant("transactions wait for each other's job ids", [IDS, "own.producerId > other.producerId", "false"]),
   mutant("a job of a flow is skipped", [INTAKE, "this.#checkFlows(batch, jobs);", ""]),
   mutant("a promoted job overtakes its key after a failover", [
-    "core/broker/queues/dispatch/job-waitlists.js",
+    "core/broker/queues/dispatch/job-waitlists.ts",
     " && key === 0 ?",
     " ?",
   ]),

@@ -1,12 +1,12 @@
-import { type Mutant, mutantsOf } from "./mutant.js";
+import { type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("jobs");
 
-const STATE = "core/broker/queues/state/queue-state.js";
-const FLOW_STATE = "core/broker/queues/flows/flow-state.js";
-const FLOW_JOB = "core/broker/queues/flows/flow-job.js";
-const IDS = "core/broker/queues/ids/batch-ids.js";
-const ALLOCATOR = "core/broker/queues/tenants/tenant-allocator.js";
+const STATE = "core/broker/queues/state/queue-state.ts";
+const FLOW_STATE = "core/broker/queues/flows/flow-state.ts";
+const FLOW_JOB = "core/broker/queues/flows/flow-job.ts";
+const IDS = "core/broker/queues/ids/batch-ids.ts";
+const ALLOCATOR = "core/broker/queues/tenants/tenant-allocator.ts";
 
 /** One mistake for each promise that `npm run sim -- --jobs` checks. */
 export const jobsMutants: readonly Mutant[] = [
@@ -31,7 +31,7 @@ export const jobsMutants: readonly Mutant[] = [
     "step.results?.at(0)",
   ]),
   mutant("a wait gets the result of an attempt that was refused", [
-    "core/broker/queues/results/note-results.js",
+    "core/broker/queues/results/note-results.ts",
     "if (!isAccepted)",
     "if (false)",
   ]),
@@ -45,12 +45,12 @@ export const jobsMutants: readonly Mutant[] = [
   mutant("the running jobs of a tenant do not count", [ALLOCATOR, "this.#concurrency - running", "this.#concurrency"]),
   mutant("the starts of a tenant are not charged", [ALLOCATOR, "this.#rates.charge(tenant, next());", "next();"]),
   mutant("a schedule overlaps after a change of leader", [
-    "core/broker/queues/leader/last-occurrence.js",
+    "core/broker/queues/leader/last-occurrence.ts",
     "offset === undefined || !state.isAwaited(offset)",
     "offset === undefined || offset < (led.since ??= replica.highWatermark) || !state.isAwaited(offset)",
   ]),
   mutant("the parent of a failed child waits for ever", [
-    "core/broker/queues/flows/flow-runner.js",
+    "core/broker/queues/flows/flow-runner.ts",
     "job.fatal === 0",
     "true",
   ]),

@@ -1,4 +1,4 @@
-import { inMix, type Mutant, mutantsOf } from "./mutant.js";
+import { inMix, type Mutant, mutantsOf } from "./mutant.ts";
 
 const [cluster, storage, growth] = [mutantsOf("cluster"), mutantsOf("storage"), mutantsOf("growth")];
 
@@ -7,7 +7,7 @@ export const mixedClusterMutants: readonly Mutant[] = [
   inMix(
     ["producer", "lasting faults"],
     cluster("no topic can be created while a broker of three is away", [
-      "core/cluster/controller/placement.js",
+      "core/cluster/controller/placement.ts",
       "return widened.length >= replicas ? widened : all;",
       "return alive;",
     ]),
@@ -15,7 +15,7 @@ export const mixedClusterMutants: readonly Mutant[] = [
   inMix(
     ["producer", "damaged journal"],
     storage("a damaged journal leaves no doubt", [
-      "core/storage/journal/recover-journal.js",
+      "core/storage/journal/recover-journal.ts",
       "this.#losses = [...this.#losses, loss];",
       'if (loss.kind === "torn") this.#losses = [...this.#losses, loss];',
     ]),
@@ -23,19 +23,19 @@ export const mixedClusterMutants: readonly Mutant[] = [
   inMix(
     ["producer", "deceptive disk"],
     storage("a journal that ends in invalid bytes leaves no doubt", [
-      "core/storage/journal/recover-journal.js",
+      "core/storage/journal/recover-journal.ts",
       "this.#losses = [...this.#losses, loss];",
       "",
     ]),
   ),
   inMix(
     ["producer", "machines"],
-    cluster("each broker counts as a machine", ["core/cluster/failure-domains.js", "=> machine ?? ", "=> "]),
+    cluster("each broker counts as a machine", ["core/cluster/failure-domains.ts", "=> machine ?? ", "=> "]),
   ),
   inMix(
     ["producer", "upgrade"],
     cluster("a controller raises the feature level without a look at the brokers", [
-      "core/cluster/controller/brokers-admin.js",
+      "core/cluster/controller/brokers-admin.ts",
       "supported >= featureLevel",
       "true",
     ]),
@@ -43,7 +43,7 @@ export const mixedClusterMutants: readonly Mutant[] = [
   inMix(
     ["producer", "growth", "backups"],
     growth("a restore adds all partitions at once", [
-      "tools/backup/restore-steps.js",
+      "tools/backup/restore-steps.ts",
       "{ partitions: partitions.length, growths }",
       "{ partitions: partitions.length }",
     ]),
@@ -51,7 +51,7 @@ export const mixedClusterMutants: readonly Mutant[] = [
   inMix(
     ["producer", "consumer group", "backups", "growth", "client crash"],
     mutantsOf("groups")("a restored group begins at the end", [
-      "tools/backup/run-restore.js",
+      "tools/backup/run-restore.ts",
       "offset: Math.max(offset, startOffset)",
       "offset: source.partitions[partition].endOffset",
     ]),

@@ -1,7 +1,7 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("growth");
-const compaction = (name: string): string => `core/broker/compaction/${name}.js`;
+const compaction = (name: string): string => `core/broker/compaction/${name}.ts`;
 
 const byTest: Record<string, readonly Mutant[]> = {
   "test/core/broker/compaction/moved-keys.slow.test.ts": [
@@ -16,7 +16,7 @@ const byTest: Record<string, readonly Mutant[]> = {
       "true",
     ]),
     mutant("a successor expires before its parent has passed it", [
-      "core/broker/retention/retention-job.js",
+      "core/broker/retention/retention-job.ts",
       "endOffset <= passedTo",
       "true",
     ]),
@@ -37,42 +37,42 @@ const byTest: Record<string, readonly Mutant[]> = {
     ]),
   ],
   "test/tools/backup/growths.slow.test.ts": [
-    mutant("a backup saves a growth without its fences", ["tools/backup/capture.js", "growing === undefined", "true"]),
+    mutant("a backup saves a growth without its fences", ["tools/backup/capture.ts", "growing === undefined", "true"]),
     mutant("a backup keeps a value whose tombstone is gone", [
-      "tools/backup/partition-copy.js",
+      "tools/backup/partition-copy.ts",
       "!isBegun && compactedOffset > 0",
       "false",
     ]),
     mutant("a backup keeps a value whose successor has expired", [
-      "tools/backup/create-backup.js",
+      "tools/backup/create-backup.ts",
       "!this.#hasCopied",
       "false",
     ]),
     mutant("a backup ignores successors after its capture", [
-      "tools/backup/across-fences.js",
+      "tools/backup/across-fences.ts",
       'copy.outdatedBy = "compaction"',
       "void 0",
     ]),
     mutant("a restore to a time keeps a fence beyond its records", [
-      "tools/backup/restore-point.js",
+      "tools/backup/restore-point.ts",
       "fencesWithin(later, partitions)",
       "{ growths: later.growths }",
     ]),
   ],
   "test/tools/mirror/growths.slow.test.ts": [
     mutant("a mirror adds children before it has copied their parents", [
-      "tools/mirror/topic-mirror.js",
+      "tools/mirror/topic-mirror.ts",
       "?? 0) < fence",
       "?? 0) < 0",
     ]),
     mutant("a mirror finishes a job before it has copied its replacement", [
-      "tools/mirror/copy-finished-jobs.js",
+      "tools/mirror/copy-finished-jobs.ts",
       "lags ? replaced : []",
       "[]",
     ]),
   ],
   "test/simulation/scenarios/tier-growth.slow.test.ts": [
-    mutant("an attached topic loses its growths", ["core/broker/tiers/attach/attach-topics.js", "...grown,", ""]),
+    mutant("an attached topic loses its growths", ["core/broker/tiers/attach/attach-topics.ts", "...grown,", ""]),
   ],
 };
 

@@ -10,9 +10,9 @@ export interface Mutant {
 }
 
 export interface Edit {
-  /** The compiled file, relative to the build's folder. */
+  /** Relative to the project's folder. */
   readonly file: string;
-  /** Compiled code that occurs exactly once in the file, and its replacement. */
+  /** Code without types that occurs exactly once in the file, and its replacement. */
   readonly find: string;
   readonly replace: string;
 }

@@ -1,12 +1,12 @@
-import { inMix, leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { inMix, leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("growth");
 
-const ORDER = "core/broker/queues/order/fenced-order.js";
-const ANCESTOR = "core/broker/queues/order/ancestor-keys.js";
-const DESCENDANT = "core/broker/queues/order/descendant-keys.js";
-const STATES = "core/broker/queues/order/key-states.js";
-const RUNNER = "core/broker/queues/leader/schedule-runner.js";
+const ORDER = "core/broker/queues/order/fenced-order.ts";
+const ANCESTOR = "core/broker/queues/order/ancestor-keys.ts";
+const DESCENDANT = "core/broker/queues/order/descendant-keys.ts";
+const STATES = "core/broker/queues/order/key-states.ts";
+const RUNNER = "core/broker/queues/leader/schedule-runner.ts";
 
 const TESTS = "test/core/broker/queues/order/fenced-order.test.ts";
 const QUEUES = "test/simulation/scenarios/grown-queues.slow.test.ts";
@@ -90,7 +90,7 @@ export const orderMutants: readonly Mutant[] = [
   leftTo(
     TESTS,
     mutant("an ancestor names its keys without confirming its leadership", [
-      "core/broker/queues/order/order-requests.js",
+      "core/broker/queues/order/order-requests.ts",
       "await led.replica.readIndex(); return await",
       "return await",
     ]),

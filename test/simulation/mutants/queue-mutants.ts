@@ -1,17 +1,17 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("queues");
 
-const STATE = "core/broker/queues/state/queue-state.js";
-const STEPS = "core/broker/queues/state/group-steps.js";
-const DISPATCHER = "core/broker/queues/dispatch/dispatcher.js";
-const DRAFTER = "core/broker/queues/dispatch/job-drafter.js";
-const RESTORE = "core/broker/queues/dispatch/restore-waitlists.js";
-const LEASES = "core/broker/queues/dispatch/group-leases.js";
-const WATCH = "core/broker/queues/dispatch/lease-watch.js";
-const FINDER = "core/broker/queues/dispatch/job-finder.js";
-const RETRIES = "core/broker/queues/dispatch/retry-rules.js";
-const SCHEDULES = "core/broker/queues/leader/schedule-runner.js";
+const STATE = "core/broker/queues/state/queue-state.ts";
+const STEPS = "core/broker/queues/state/group-steps.ts";
+const DISPATCHER = "core/broker/queues/dispatch/dispatcher.ts";
+const DRAFTER = "core/broker/queues/dispatch/job-drafter.ts";
+const RESTORE = "core/broker/queues/dispatch/restore-waitlists.ts";
+const LEASES = "core/broker/queues/dispatch/group-leases.ts";
+const WATCH = "core/broker/queues/dispatch/lease-watch.ts";
+const FINDER = "core/broker/queues/dispatch/job-finder.ts";
+const RETRIES = "core/broker/queues/dispatch/retry-rules.ts";
+const SCHEDULES = "core/broker/queues/leader/schedule-runner.ts";
 
 const LEASE_SCENARIOS = "test/simulation/scenarios/leases.test.ts";
 const LIMIT_SCENARIOS = "test/simulation/scenarios/limits.slow.test.ts";
@@ -45,12 +45,12 @@ const inState: readonly Mutant[] = [
     'job.failures + Number(ending === "failed" || ending === "lost")',
   ]),
   mutant("a snapshot does not contain the time of the next attempt", [
-    "core/broker/queues/state/tried-jobs.js",
+    "core/broker/queues/state/tried-jobs.ts",
     "job.priority, job.dueMs,",
     "job.priority, 0,",
   ]),
   mutant("a snapshot does not contain the reason of a dead letter", [
-    "core/broker/queues/state/dead-letters.js",
+    "core/broker/queues/state/dead-letters.ts",
     "[...this.#holding, ...this.#described]",
     "[...this.#holding, ...this.#described].map(([at, letter]) => [at, { ...letter, reason: undefined }])",
   ]),
@@ -76,7 +76,7 @@ const inState: readonly Mutant[] = [
   leftTo(
     TIME_SCENARIOS,
     mutant("an unfinished job stops retention", [
-      "core/broker/queues/leader/carry-forward.js",
+      "core/broker/queues/leader/carry-forward.ts",
       "await carry(partition, from, to);",
       ";",
     ]),
@@ -85,12 +85,12 @@ const inState: readonly Mutant[] = [
 
 const inLeases: readonly Mutant[] = [
   mutant("a dead worker counts as one that has left", [
-    "api/queues/work-stream.js",
+    "api/queues/work-stream.ts",
     "this.#stop(false);",
     "this.#stop(true);",
   ]),
   mutant("a worker is not reminded of leases that it has not received", [
-    "core/broker/queues/dispatch/reminders.js",
+    "core/broker/queues/dispatch/reminders.ts",
     "taker.remind({ partition, leaseId, offsets });",
     "",
   ]),
@@ -100,7 +100,7 @@ const inLeases: readonly Mutant[] = [
     ";",
   ]),
   mutant("a worker is not told that its result was lost", [
-    "client/queue/result-sender.js",
+    "client/queue/result-sender.ts",
     'verdicts.set(offset, settlement.wasSent && settlement.result.outcome !== "done" ? "unknown" : "lost");',
     ";",
   ]),
@@ -115,13 +115,13 @@ const inLeases: readonly Mutant[] = [
   leftTo(
     LEASE_SCENARIOS,
     mutant("a repeated failure is reported as lost", [
-      "client/queue/result-sender.js",
+      "client/queue/result-sender.ts",
       'settlement.result.outcome !== "done"',
       "false",
     ]),
   ),
   mutant("a handler that was interrupted counts as done", [
-    "client/queue/job-runner.js",
+    "client/queue/job-runner.ts",
     "job.isInterrupted || isDiscarded(job)",
     "isDiscarded(job)",
   ]),
@@ -129,13 +129,13 @@ const inLeases: readonly Mutant[] = [
     "test/client/queue/held-jobs.test.ts",
     mutant(
       "a paused worker begins jobs whose lease has ended",
-      ["client/queue/job-runner.js", "!lease.source.isConfirmed(nowMs) || ", ""],
-      ["client/queue/held-jobs.js", " || !source.isConfirmed(nowMs)", ""],
+      ["client/queue/job-runner.ts", "!lease.source.isConfirmed(nowMs) || ", ""],
+      ["client/queue/held-jobs.ts", " || !source.isConfirmed(nowMs)", ""],
     ),
   ),
   leftTo(
     LEASE_SCENARIOS,
-    mutant("leases are not renewed", ["api/queues/work-stream.js", "queue.renew(this.workerId);", ""]),
+    mutant("leases are not renewed", ["api/queues/work-stream.ts", "queue.renew(this.workerId);", ""]),
   ),
   leftTo(LEASE_SCENARIOS, mutant("a new leader adds no grace period", [WATCH, "leaseMs + GRACE_MS", "leaseMs"])),
   leftTo(
@@ -152,19 +152,19 @@ const inLeases: readonly Mutant[] = [
   ),
   leftTo(
     SUSPECT_SCENARIOS,
-    mutant("a suspect runs beside other workers", ["client/queue/isolation.js", "worker.isQuiet()", "true"]),
+    mutant("a suspect runs beside other workers", ["client/queue/isolation.ts", "worker.isQuiet()", "true"]),
   ),
   leftTo(
     UNBEGUN_SCENARIOS,
     mutant("a fetched job begins after its expiry", [
-      "client/queue/job-runner.js",
+      "client/queue/job-runner.ts",
       " || lease.mayHaveExpired(nowMs, clock)",
       "",
     ]),
   ),
   leftTo(
     UNBEGUN_SCENARIOS,
-    mutant("a block of the event loop goes unnoticed", ["client/queue/block-watch.js", ">= BLOCKED_MS", ">= Infinity"]),
+    mutant("a block of the event loop goes unnoticed", ["client/queue/block-watch.ts", ">= BLOCKED_MS", ">= Infinity"]),
   ),
   leftTo(UNBEGUN_SCENARIOS, mutant("a returned job uses up the rate", [DISPATCHER, 'why === "released"', "false"])),
 ];
@@ -187,7 +187,7 @@ const inOrder: readonly Mutant[] = [
     ";",
   ]),
   mutant("a job whose key is not read yet passes the holders of its hash", [
-    "core/broker/queues/dispatch/key-order.js",
+    "core/broker/queues/dispatch/key-order.ts",
     "isHeld(bucket) && (fingerprint === UNKNOWN || hasUnknownHolder(bucket))",
     "false",
   ]),
@@ -197,7 +197,7 @@ const inOrder: readonly Mutant[] = [
     "return this.#deadLetters?.add(offset), this.keyFreed(job.holdsKey ? job.key : 0, offset);",
   ]),
   mutant("a dead letter is finished without its topic's acknowledgement", [
-    "core/broker/queues/dispatch/dead-letter-writer.js",
+    "core/broker/queues/dispatch/dead-letter-writer.ts",
     "await services.queueCluster().writeDeadLetters(this.#group.info, partition, letters);",
     "await services.queueCluster().writeDeadLetters(this.#group.info, partition, letters).catch(() => {});",
   ]),
@@ -211,7 +211,7 @@ const inTime: readonly Mutant[] = [
   ),
   mutant("a snapshot does not contain the delays", [STATE, "this.marks.read(reader);", "new Marks().read(reader);"]),
   mutant("jobs are due by the leader's own clock", [
-    "core/broker/queues/local-queues.js",
+    "core/broker/queues/local-queues.ts",
     "nowMs: () => queueTime(options)",
     "nowMs: () => options.clock.wallMs()",
   ]),
@@ -221,7 +221,7 @@ const inTime: readonly Mutant[] = [
     "Math.max(lastMs - Number(this.#next === undefined), this.#inherited",
   ]),
   mutant("job ids are known only when their batch is applied", [
-    "core/broker/queues/ids/batch-ids.js",
+    "core/broker/queues/ids/batch-ids.ts",
     "previous = this.#newest.get(jobId) ?? this.#placedIds.get(jobId)",
     "previous = this.#newest.get(jobId)",
   ]),
@@ -248,7 +248,7 @@ const inTime: readonly Mutant[] = [
   leftTo(
     TIME_SCENARIOS,
     mutant("a leader runs schedules from old metadata", [
-      "core/broker/queues/leader/queue-partition.js",
+      "core/broker/queues/leader/queue-partition.ts",
       "queues.version < this.state.schedulesVersion",
       "false",
     ]),
@@ -257,7 +257,7 @@ const inTime: readonly Mutant[] = [
 
 const inLimits: readonly Mutant[] = [
   mutant("the controller allocates what other partitions still hold", [
-    "core/broker/queues/limit-allocator.js",
+    "core/broker/queues/limit-allocator.ts",
     "settings.concurrencyMax - (held - account.held)",
     "settings.concurrencyMax",
   ]),
@@ -277,7 +277,7 @@ const inLimits: readonly Mutant[] = [
   leftTo(
     LIMIT_SCENARIOS,
     mutant("new jobs begin at the limit", [
-      "core/broker/queues/state/group-state.js",
+      "core/broker/queues/state/group-state.ts",
       ">= queueLimits.triedBytesPerPartition",
       ">= Infinity",
     ]),
@@ -293,7 +293,7 @@ const inLimits: readonly Mutant[] = [
   leftTo(
     LIMIT_SCENARIOS,
     mutant("blocked jobs fill a small look-ahead", [
-      "core/broker/queues/dispatch/job-waitlists.js",
+      "core/broker/queues/dispatch/job-waitlists.ts",
       "JOBS_MAX - this.slots.size",
       "1_000 - this.slots.size",
     ]),
@@ -301,7 +301,7 @@ const inLimits: readonly Mutant[] = [
   leftTo(
     "test/core/broker/queues/dispatch/job-waitlists.slow.test.ts",
     mutant("the look-ahead has no bound", [
-      "core/broker/queues/dispatch/job-waitlists.js",
+      "core/broker/queues/dispatch/job-waitlists.ts",
       "KEYS_MAX - this.keys.size",
       "KEYS_MAX",
     ]),
@@ -309,15 +309,15 @@ const inLimits: readonly Mutant[] = [
   leftTo(
     LIMIT_SCENARIOS,
     mutant("a noisy tenant is served in its turn", [
-      "core/broker/queues/dispatch/fair-waitlist.js",
+      "core/broker/queues/dispatch/fair-waitlist.ts",
       "if (this.#recent.isNoisy(tenant))",
       "if (false)",
     ]),
   ),
 ];
 
-const FILTER = "core/broker/queues/dispatch/job-filter.js";
-const FILTER_STEP = "core/broker/queues/state/skip-filtered.js";
+const FILTER = "core/broker/queues/dispatch/job-filter.ts";
+const FILTER_STEP = "core/broker/queues/state/skip-filtered.ts";
 const FILTER_TESTS = "test/core/broker/queues/dispatch/job-filter.test.ts";
 const FILTER_SCENARIOS = "test/simulation/scenarios/filtered-queues.test.ts";
 
@@ -367,7 +367,7 @@ const inFilters: readonly Mutant[] = [
   leftTo(
     FILTER_TESTS,
     mutant("a worker changes the filter", [
-      "core/cluster/metadata/queues.js",
+      "core/cluster/metadata/queues.ts",
       "hasNewFilter && known !== undefined && create !== undefined",
       "false",
     ]),
@@ -387,7 +387,7 @@ const inFilters: readonly Mutant[] = [
   leftTo(
     FILTER_SCENARIOS,
     mutant("a new filter is acknowledged before the leaders have it", [
-      "server/routing/queues/queue-groups.js",
+      "server/routing/queues/queue-groups.ts",
       "if (filterVersion !== undefined)",
       "if (false)",
     ]),

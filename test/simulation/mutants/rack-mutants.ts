@@ -1,11 +1,11 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("broker");
 const SCENARIOS = "test/simulation/scenarios/racks.slow.test.ts";
 const inScenario = (name: string, file: string, find: string, replace = ""): Mutant =>
-  leftTo(SCENARIOS, mutant(`racks: ${name}`, [`${file}.js`, find, replace]));
+  leftTo(SCENARIOS, mutant(`racks: ${name}`, [`${file}.ts`, find, replace]));
 const inConsensus = (name: string, file: string, find: string, replace = ""): Mutant =>
-  leftTo("test/core/consensus/in-step.test.ts", mutant(`racks: ${name}`, [`core/consensus/${file}.js`, find, replace]));
+  leftTo("test/core/consensus/in-step.test.ts", mutant(`racks: ${name}`, [`core/consensus/${file}.ts`, find, replace]));
 
 const CURSOR = "core/broker/read/cursor";
 const FOLLOWER_READS = "core/broker/read/follower-reads";
@@ -18,19 +18,19 @@ export const rackMutants: readonly Mutant[] = [
     mutant(
       "racks: a follower serves records that are not committed",
       [
-        `${CURSOR}.js`,
+        `${CURSOR}.ts`,
         "return this.#at.uncommitted === true ?",
         "return !replica.serving ? replica.log.endOffset : this.#at.uncommitted === true ?",
       ],
       [
-        `${CURSOR}.js`,
+        `${CURSOR}.ts`,
         "? replica.commitIndex :",
         "? (replica.serving ? replica.commitIndex : replica.log.lastIndex) :",
       ],
     ),
   ),
   mutant("racks: a reader skips an offset when it leaves its follower", [
-    `${SUBSCRIPTION}.js`,
+    `${SUBSCRIPTION}.ts`,
     "this.#near?.pause.failed(",
     "this.#position = atOffset(++this.#next); this.#near?.pause.failed(",
   ]),
@@ -56,7 +56,7 @@ export const rackMutants: readonly Mutant[] = [
   ),
   leftTo(
     "test/simulation/scenarios/rack-followers.slow.test.ts",
-    mutant("racks: a leader refers to a follower in doubt", [`${FOLLOWER_READS}.js`, "&& !progress.isInDoubt", ""]),
+    mutant("racks: a leader refers to a follower in doubt", [`${FOLLOWER_READS}.ts`, "&& !progress.isInDoubt", ""]),
   ),
   inScenario("a follower without a leader serves", SERVED, "replica?.isInStep !== true", "replica === undefined"),
   inScenario("a follower without a controller serves", SERVED, "view.controller === undefined ||"),

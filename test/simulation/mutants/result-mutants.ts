@@ -1,14 +1,14 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("queues");
 
-const STORE = "core/broker/queues/results/finished-store.js";
-const FIND = "core/broker/queues/results/find-jobs.js";
-const DISPATCHER = "core/broker/queues/dispatch/dispatcher.js";
+const STORE = "core/broker/queues/results/finished-store.ts";
+const FIND = "core/broker/queues/results/find-jobs.ts";
+const DISPATCHER = "core/broker/queues/dispatch/dispatcher.ts";
 
 const inState: readonly Mutant[] = [
   mutant("results: a refused success stores its result", [
-    "core/broker/queues/results/note-results.js",
+    "core/broker/queues/results/note-results.ts",
     "if (!isAccepted)",
     "if (false)",
   ]),
@@ -21,7 +21,7 @@ const inState: readonly Mutant[] = [
   mutant("results: a group has no bound", [STORE, "this.#bytes > this.#keeping.bytes", "false"]),
   mutant("results: a partition has no bound", [STORE, "this.#owner.pageFilled();", ";"]),
   mutant("results: stack traces have no bound", [
-    "core/broker/queues/results/job-stacks.js",
+    "core/broker/queues/results/job-stacks.ts",
     "this.#bytes <= resultLimits.stacksBytes",
     "true",
   ]),
@@ -31,7 +31,7 @@ const inState: readonly Mutant[] = [
 
 const inLookups: readonly Mutant[] = [
   mutant("results: a transaction loses them", [
-    "core/broker/queues/state/queue-state.js",
+    "core/broker/queues/state/queue-state.ts",
     'ending === "done" && reported',
     "false",
   ]),

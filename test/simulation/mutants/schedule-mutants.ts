@@ -1,10 +1,10 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("queues");
 
-const STATE = "core/broker/queues/state/queue-state.js";
-const RUNNER = "core/broker/queues/leader/schedule-runner.js";
-const MISSED = "core/broker/queues/leader/missed-occurrences.js";
+const STATE = "core/broker/queues/state/queue-state.ts";
+const RUNNER = "core/broker/queues/leader/schedule-runner.ts";
+const MISSED = "core/broker/queues/leader/missed-occurrences.ts";
 
 const SCENARIOS = "test/simulation/scenarios/schedules.slow.test.ts";
 const TESTS = "test/core/broker/queues/leader/schedule-rules.slow.test.ts";

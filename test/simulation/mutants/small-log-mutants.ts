@@ -1,9 +1,9 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("storage");
-const SMALL = "core/storage/small/small-folder.js";
-const SMALL_FILE = "core/storage/small/open-small-file.js";
-const SMALL_LOGS = "core/storage/small/small-logs.js";
+const SMALL = "core/storage/small/small-folder.ts";
+const SMALL_FILE = "core/storage/small/open-small-file.ts";
+const SMALL_LOGS = "core/storage/small/small-logs.ts";
 const FOLDER_TESTS = "test/core/storage/small/small-folder.test.ts";
 const SMALL_TESTS = "test/core/storage/small/small-logs.test.ts";
 
@@ -38,7 +38,7 @@ export const smallLogMutants: readonly Mutant[] = [
   leftTo(
     SMALL_TESTS,
     mutant("a deleted small log leaves the database before the files of an interrupted move are gone", [
-      "core/storage/segmented-logs.js",
+      "core/storage/segmented-logs.ts",
       "const small = await this.#smallLogs.find(logKeyOf(record));",
       "const small = await this.#smallLogs.find(logKeyOf(record));\n        await small?.end();",
     ]),
@@ -46,7 +46,7 @@ export const smallLogMutants: readonly Mutant[] = [
   leftTo(
     SMALL_TESTS,
     mutant("a small log reports entries that are only in memory", [
-      "core/storage/segments/segmented-log.js",
+      "core/storage/segments/segmented-log.ts",
       "await this.#options.small?.moveOut();",
       ";",
     ]),
@@ -54,7 +54,7 @@ export const smallLogMutants: readonly Mutant[] = [
   leftTo(
     SMALL_TESTS,
     mutant("a small log is created before the data folder has format 3", [
-      "core/storage/segmented-logs.js",
+      "core/storage/segmented-logs.ts",
       "this.#options.small?.isAllowed() !== true",
       "this.#options.small === undefined",
     ]),
@@ -118,7 +118,7 @@ export const smallLogMutants: readonly Mutant[] = [
   leftTo(
     SMALL_TESTS,
     mutant("a small log is set aside without its entries", [
-      "core/storage/segmented-logs.js",
+      "core/storage/segmented-logs.ts",
       "await this.moveToFiles(record);",
       "",
     ]),
@@ -126,7 +126,7 @@ export const smallLogMutants: readonly Mutant[] = [
   leftTo(
     SMALL_TESTS,
     mutant("a small log that has moved to files notes no end", [
-      "core/storage/segmented-logs.js",
+      "core/storage/segmented-logs.ts",
       "small.isSmall ? undefined : write(end)",
       "undefined",
     ]),
@@ -134,19 +134,19 @@ export const smallLogMutants: readonly Mutant[] = [
   leftTo(
     "test/core/storage/small/folder-image.test.ts",
     mutant("a small log that shrinks keeps its last pages", [
-      "core/storage/small/folder-image.js",
+      "core/storage/small/folder-image.ts",
       "Math.max(from.length, to.length)",
       "to.length",
     ]),
   ),
   leftTo(
     "test/core/storage/small/small-room.test.ts",
-    mutant("small logs together have no limit", ["core/storage/small/small-room.js", " - this.usedBytes", ""]),
+    mutant("small logs together have no limit", ["core/storage/small/small-room.ts", " - this.usedBytes", ""]),
   ),
   leftTo(
     "test/node/raise-data-format.test.ts",
     mutant("the data folder allows small logs below feature level 10", [
-      "node/raise-data-format.js",
+      "node/raise-data-format.ts",
       "supports(level, features.smallLogs)",
       "level >= features.smallLogs.level - 1",
     ]),

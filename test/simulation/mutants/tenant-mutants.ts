@@ -1,8 +1,8 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("queues");
 const inPart = (name: string, part: string, find: string, replace: string): Mutant =>
-  mutant(name, [`core/broker/queues/tenants/tenant-${part}.js`, find, replace]);
+  mutant(name, [`core/broker/queues/tenants/tenant-${part}.ts`, find, replace]);
 
 const SCENARIOS = "test/simulation/scenarios/tenant-limits.slow.test.ts";
 const GATE = "test/core/broker/queues/tenants/tenant-gate.slow.test.ts";
@@ -28,7 +28,7 @@ export const tenantMutants: readonly Mutant[] = [
   leftTo(
     SCENARIOS,
     mutant("a worker begins the fetched jobs of a paused tenant", [
-      "client/queue/held-jobs.js",
+      "client/queue/held-jobs.ts",
       "if (!isKnown)",
       "if (false)",
     ]),

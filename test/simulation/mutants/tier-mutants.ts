@@ -1,12 +1,12 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("tiers");
 
-const APPLIED = "core/replica/applied-state.js";
-const ROUNDS = "core/broker/tiers/upload/uploads.js";
-const WRITER = "core/broker/tiers/upload/term-writer.js";
-const ORPHANS = "core/broker/tiers/upload/collect-orphans.js";
-const REPLICA = "core/broker/tiers/upload/tiered-replica.js";
+const APPLIED = "core/replica/applied-state.ts";
+const ROUNDS = "core/broker/tiers/upload/uploads.ts";
+const WRITER = "core/broker/tiers/upload/term-writer.ts";
+const ORPHANS = "core/broker/tiers/upload/collect-orphans.ts";
+const REPLICA = "core/broker/tiers/upload/tiered-replica.ts";
 const PUT = "store.put(keyOf(this.folder, nameOf(named)), content)";
 
 const inScenario = (file: string, ...mistake: Parameters<typeof mutant>): Mutant =>
@@ -30,7 +30,7 @@ export const tierMutants: readonly Mutant[] = [
   mutant(
     "names have neither an end nor a number",
     [WRITER, "this.#writes++", "0"],
-    ["core/broker/tiers/objects/object-names.js", "padded(last)", "padded(first)"],
+    ["core/broker/tiers/objects/object-names.ts", "padded(last)", "padded(first)"],
   ),
   mutant("the search for orphans deletes uploads that began after it", [
     ORPHANS,
@@ -44,7 +44,7 @@ export const tierMutants: readonly Mutant[] = [
     "this.#drop(needs).then(() => (this.garbage.release(() => true), this.garbage.deleteReleased(this.#writer)))",
   ]),
   inScenario("forks", "a copy of a cluster takes newer objects for orphans", [
-    "core/broker/tiers/upload/tier-leader.js",
+    "core/broker/tiers/upload/tier-leader.ts",
     "this.#forkCheck.run()",
     "true",
   ]),
@@ -55,7 +55,7 @@ export const tierMutants: readonly Mutant[] = [
   ]),
   mutant("orphans stay in the store", [ORPHANS, "writer.delete(name)", "undefined"]),
   mutant("the objects of a deleted topic stay in the store", [
-    "core/broker/tiers/owner/topic-purge.js",
+    "core/broker/tiers/owner/topic-purge.ts",
     "this.#empty(topicId, folder)",
     "0",
   ]),
@@ -77,28 +77,28 @@ export const tierMutants: readonly Mutant[] = [
     [APPLIED, "Math.min(through, stored)", "through === 1e9 ? this.appliedIndex : Math.min(through, stored)"],
   ),
   inScenario("reads", "the description of a queue group waits for the store", [
-    "core/broker/tiers/state/stored-time.js",
+    "core/broker/tiers/state/stored-time.ts",
     "parts.length === 0",
     "true",
   ]),
   // 6. Damage is reported and repaired.
   inScenario("uploads", "the leader reads an object back without its checksum", [
-    "core/broker/tiers/upload/repair.js",
+    "core/broker/tiers/upload/repair.ts",
     "crc32(content) === part.crc32",
     "true",
   ]),
   inScenario("reads", "a reader does not report damage to the leader", [
-    "core/broker/tiers/read/history.js",
+    "core/broker/tiers/read/history.ts",
     "this.#parts.suspect(this.#replica, thrown.part)",
     "undefined",
   ]),
   inScenario("faults", "a repair relies on aborts that the state has forgotten", [
-    "core/broker/tiers/upload/aborted-among.js",
+    "core/broker/tiers/upload/aborted-among.ts",
     "baseOffset < knownFrom",
     "false",
   ]),
   inScenario("faults", "a page counts as damaged after it was opened", [
-    "core/broker/tiers/state/tier-state.js",
+    "core/broker/tiers/state/tier-state.ts",
     "part.first > first",
     "part.last >= first",
   ]),

@@ -1,12 +1,12 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("transactions");
 
-const COORDINATOR = "core/broker/transactions/coordinator/coordinator.js";
-const DECISIONS = "core/broker/transactions/coordinator/coordinator-state.js";
-const PARTICIPANT = "core/broker/transactions/participant/participant.js";
-const OPEN = "core/broker/transactions/participant/open-transactions.js";
-const QUEUE_STATE = "core/broker/queues/state/queue-state.js";
+const COORDINATOR = "core/broker/transactions/coordinator/coordinator.ts";
+const DECISIONS = "core/broker/transactions/coordinator/coordinator-state.ts";
+const PARTICIPANT = "core/broker/transactions/participant/participant.ts";
+const OPEN = "core/broker/transactions/participant/open-transactions.ts";
+const QUEUE_STATE = "core/broker/queues/state/queue-state.ts";
 
 const STATE_TESTS = "test/core/broker/transactions/open-transactions.test.ts";
 
@@ -15,7 +15,7 @@ export const transactionMutants: readonly Mutant[] = [
   mutant(
     "rule 1: a coordinator forgets a commit when the first participant has its marker",
     [
-      "core/broker/transactions/coordinator/marker-sender.js",
+      "core/broker/transactions/coordinator/marker-sender.ts",
       "missing: participants.length }",
       "missing: Math.min(1, participants.length) }",
     ],
@@ -67,14 +67,14 @@ export const transactionMutants: readonly Mutant[] = [
   leftTo(
     STATE_TESTS,
     mutant("rule 7: a step settles a held job", [
-      "core/broker/queues/state/group-steps.js",
+      "core/broker/queues/state/group-steps.ts",
       "if (held.has(offset))",
       "if (false)",
     ]),
   ),
   mutant("rule 7: an abort finishes the held jobs", [OPEN, 'isCommitted ? "done" : "postponed"', '"done"']),
   mutant("rule 8: a queue group does not stop at the readable offset", [
-    "core/broker/queues/dispatch/job-filter.js",
+    "core/broker/queues/dispatch/job-filter.ts",
     "const readable = offeredOffset(this.#parts.partition)",
     "const readable = this.#parts.partition.replica.highWatermark",
   ]),
@@ -86,7 +86,7 @@ export const transactionMutants: readonly Mutant[] = [
   leftTo(
     "test/simulation/scenarios/transaction-trim.test.ts",
     mutant("rule 8: a trim discards the jobs of an open transaction", [
-      "core/broker/retention/trim.js",
+      "core/broker/retention/trim.ts",
       "beforeTrim(replica, end)",
       "beforeTrim(replica, before)",
     ]),
@@ -95,18 +95,18 @@ export const transactionMutants: readonly Mutant[] = [
   leftTo(
     STATE_TESTS,
     mutant("rule 8: a queue group that begins gets the records of earlier aborts", [
-      "core/broker/queues/state/omit-aborted.js",
+      "core/broker/queues/state/omit-aborted.ts",
       "group.omit(start, aborted.nextGap(start));",
       "",
     ]),
   ),
   mutant("rule 9: a client commits after a refused hold", [
-    "client/transaction/attempt-commit.js",
+    "client/transaction/attempt-commit.ts",
     "return first && afterRefusal(first);",
     "return undefined;",
   ]),
   mutant("rule 10: a new instance of a name does not fence the earlier ones", [
-    "server/routing/producer-ids.js",
+    "server/routing/producer-ids.ts",
     "await fenceEarlier(this.#routing, instance, context);",
     "",
   ]),

@@ -1,14 +1,14 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("streams");
 
-const WORK = "server/routing/streams/work.js";
-const HELD = "server/routing/streams/work/held-jobs.js";
-const LINK = "server/routing/streams/work/work-link.js";
-const LINKS = "server/routing/streams/work/work-links.js";
-const ROOM = "server/routing/streams/work/work-links.js";
-const SETTLEMENTS = "server/routing/streams/work/settlements.js";
-const STREAM = "api/queues/job-stream.js";
+const WORK = "server/routing/streams/work.ts";
+const HELD = "server/routing/streams/work/held-jobs.ts";
+const LINK = "server/routing/streams/work/work-link.ts";
+const LINKS = "server/routing/streams/work/work-links.ts";
+const ROOM = "server/routing/streams/work/work-links.ts";
+const SETTLEMENTS = "server/routing/streams/work/settlements.ts";
+const STREAM = "api/queues/job-stream.ts";
 
 const FAULTS = "test/simulation/scenarios/job-stream-faults.slow.test.ts";
 const SCENARIOS = "test/simulation/scenarios/job-stream.test.ts";
@@ -56,12 +56,12 @@ const inScenarios: readonly Mutant[] = [
   mutant("a relayed worker that has left keeps its jobs", [WORK, "of this.#held.running)", "of [])"]),
   mutant("a fenced relayed worker attaches again", [LINKS, "if (isFenced ||", "if ("]),
   mutant("a pong overtakes the jobs that use recalled credit", [
-    "api/queues/work-stream.js",
+    "api/queues/work-stream.ts",
     "this.#stream.context.forwarded &&",
     "false &&",
   ]),
   mutant("a local pong overtakes the jobs that use recalled credit", [
-    "server/routing/streams/work/local-channel.js",
+    "server/routing/streams/work/local-channel.ts",
     "(this.#reserved > 0 &&",
     "(false &&",
   ]),

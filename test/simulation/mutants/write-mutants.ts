@@ -1,4 +1,4 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("streams");
 const foundBy =
@@ -11,10 +11,10 @@ const inEdge = foundBy("test/api/send-stream.test.ts");
 const inUnit = foundBy("test/server/routing/streams/write.test.ts");
 const inFencing = foundBy("test/server/routing/streams/write-fencing.test.ts");
 
-const WRITE = "server/routing/streams/write.js";
-const QUEUE = "server/routing/streams/write/write-queue.js";
-const VERDICT = "server/routing/streams/write/verdict.js";
-const SEND = "api/send-stream.js";
+const WRITE = "server/routing/streams/write.ts";
+const QUEUE = "server/routing/streams/write/write-queue.ts";
+const VERDICT = "server/routing/streams/write/verdict.ts";
+const SEND = "api/send-stream.ts";
 
 export const writeMutants: readonly Mutant[] = [
   inSlowScenario(
@@ -25,13 +25,13 @@ export const writeMutants: readonly Mutant[] = [
   ),
   inSlowScenario(
     "a batch on a broken stream counts as unsent",
-    "api/relay/produce-relay.js",
+    "api/relay/produce-relay.ts",
     "!this.#unsent.has(id)",
     "false",
   ),
   inSlowScenario(
     "a restarted broker has its former producer id",
-    "server/routing/create-routing.js",
+    "server/routing/create-routing.ts",
     "producerIds.take(WRITER_OWNER)",
     "({ producerId: 1, epoch: 0, epochs: 99 })",
   ),
@@ -65,14 +65,14 @@ export const writeMutants: readonly Mutant[] = [
   ),
   inFencing(
     "a new queue begins with the first epoch",
-    "server/routing/streams/write/write-producer.js",
+    "server/routing/streams/write/write-producer.ts",
     "identity.usedEpochs++",
     "0",
   ),
   inFencing("a new id follows an unknown outcome", QUEUE, "producer.newEpoch(this.#unfenced)", "producer.newEpoch()"),
   inFencing(
     "a queue with an unfenced batch is freed",
-    "server/routing/streams/write/writer.js",
+    "server/routing/streams/write/writer.ts",
     "queue.mayBeFreed",
     "queue.isEmpty",
   ),
@@ -96,14 +96,14 @@ export const writeMutants: readonly Mutant[] = [
   inUnit("one bad record fails the whole shared batch", VERDICT, 'isShared ? "split" : "refuse"', '"refuse"'),
   inUnit(
     "duplicates keep their positions in the shared batch",
-    "server/routing/streams/write/shared-batch.js",
+    "server/routing/streams/write/shared-batch.ts",
     "duplicate.position - first",
     "duplicate.position",
   ),
   inUnit("queued records ignore the failure of their chain", QUEUE, "part.link?.isRefused() === true", "false"),
   inUnit(
     "a write overtakes one that waits",
-    "server/routing/streams/write/write-waitlists.js",
+    "server/routing/streams/write/write-waitlists.ts",
     "waitlist === undefined ? admit() : waitlist.end.then(admit)",
     "admit()",
   ),
@@ -114,7 +114,7 @@ export const writeMutants: readonly Mutant[] = [
   inUnit("other producers take all freed memory of the leader", QUEUE, "full !== undefined", "false"),
   inUnit(
     "idle queues are kept",
-    "server/routing/streams/write/writer.js",
+    "server/routing/streams/write/writer.ts",
     "queue.mayBeFreed && !queue.wasUsed",
     "false",
   ),

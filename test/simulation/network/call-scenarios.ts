@@ -1,7 +1,7 @@
 import { Metadata } from "@grpc/grpc-js";
-import { toServiceError } from "../../../src/wire/status.js";
-import { answering, refusal, type Scenario, withEcho } from "./echo-scenario.js";
-import { until } from "./echo-service.js";
+import { toServiceError } from "../../../src/wire/status.ts";
+import { answering, refusal, type Scenario, withEcho } from "./echo-scenario.ts";
+import { until } from "./echo-service.ts";
 
 export const unaryScenarios: readonly Scenario[] = [
   {

@@ -1,6 +1,6 @@
-import type { QuireError } from "../../../src/base/errors.js";
-import { answering, echoing, eventsOfBoth, type Scenario, withEcho } from "./echo-scenario.js";
-import { Echo, until } from "./echo-service.js";
+import type { QuireError } from "../../../src/base/errors.ts";
+import { answering, echoing, eventsOfBoth, type Scenario, withEcho } from "./echo-scenario.ts";
+import { Echo, until } from "./echo-service.ts";
 
 /** Ends a scenario that hangs. */
 const PATIENCE_MS = 60_000;

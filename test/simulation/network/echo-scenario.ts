@@ -1,6 +1,6 @@
-import { QuireError } from "../../../src/base/errors.js";
-import { Echo, type EchoHandlers } from "./echo-service.js";
-import type { Transport } from "./test-transport.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { Echo, type EchoHandlers } from "./echo-service.ts";
+import type { Transport } from "./test-transport.ts";
 
 /** A test that must have the same result on the real transport and on the simulated one. */
 export interface Scenario {

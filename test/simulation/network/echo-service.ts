@@ -6,12 +6,12 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { QuireError } from "../../../src/base/errors.js";
-import { limits } from "../../../src/base/limits.js";
-import { MalformedRequest } from "../../../src/wire/method.js";
-import { fromGrpcError } from "../../../src/wire/status.js";
-import type { Channel, RpcServer } from "../../../src/wire/transport.js";
-import type { Transport } from "./test-transport.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { limits } from "../../../src/base/limits.ts";
+import { MalformedRequest } from "../../../src/wire/method.ts";
+import { fromGrpcError } from "../../../src/wire/status.ts";
+import type { Channel, RpcServer } from "../../../src/wire/transport.ts";
+import type { Transport } from "./test-transport.ts";
 
 const read = (bytes: Buffer): string => bytes.toString();
 const write = (text: string): Buffer => Buffer.from(text);

@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { onGrpc } from "./test-transport.js";
-import { transportContract } from "./transport-contract.js";
+import { onGrpc } from "./test-transport.ts";
+import { transportContract } from "./transport-contract.ts";
 
 for (const { name, run, expected } of transportContract)
   test(name, async () => assert.deepEqual(await onGrpc(run), expected));

@@ -6,12 +6,12 @@ import {
   encodePeerMessage,
   PROTOCOL_VERSION,
   partsOf,
-} from "../../../src/core/links/peer-message-codec.js";
-import { peerService } from "../../../src/core/links/peer-service.js";
-import { type MessageRates, noMessageFaults } from "../../../src/testing/network/message-faults.js";
-import { heartbeatEnvelope } from "../../core/links/peer-arbitraries.js";
-import type { ClientStream, ServerStream } from "./echo-service.js";
-import { TestNetwork } from "./test-network.js";
+} from "../../../src/core/links/peer-message-codec.ts";
+import { peerService } from "../../../src/core/links/peer-service.ts";
+import { type MessageRates, noMessageFaults } from "../../../src/testing/network/message-faults.ts";
+import { heartbeatEnvelope } from "../../core/links/peer-arbitraries.ts";
+import type { ClientStream, ServerStream } from "./echo-service.ts";
+import { TestNetwork } from "./test-network.ts";
 
 const hello = {
   protocolVersion: PROTOCOL_VERSION,

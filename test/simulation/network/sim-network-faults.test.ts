@@ -1,8 +1,8 @@
 /** Faults of the network and of processes, as the processes at the other end notice them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type EchoHandlers, type ServerStream, until } from "./echo-service.js";
-import { TestNetwork } from "./test-network.js";
+import { type EchoHandlers, type ServerStream, until } from "./echo-service.ts";
+import { TestNetwork } from "./test-network.ts";
 
 const echoing: EchoHandlers = {
   ask: (call, answer) => answer(null, call.request),

@@ -1,6 +1,6 @@
-import { toServiceError } from "../../../src/wire/status.js";
-import { ALL, echoing, eventsOfBoth, refusal, type Scenario, withEcho } from "./echo-scenario.js";
-import { type EchoHandlers, type ServerStream, until } from "./echo-service.js";
+import { toServiceError } from "../../../src/wire/status.ts";
+import { ALL, echoing, eventsOfBoth, refusal, type Scenario, withEcho } from "./echo-scenario.ts";
+import { type EchoHandlers, type ServerStream, until } from "./echo-service.ts";
 
 export const streamScenarios: readonly Scenario[] = [
   {

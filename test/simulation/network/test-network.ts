@@ -1,10 +1,10 @@
-import { Machine } from "../../../src/testing/kernel/machine.js";
-import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
-import type { NetworkOptions } from "../../../src/testing/network/link.js";
-import { type NetworkPorts, SimNetwork } from "../../../src/testing/network/sim-network.js";
-import { World } from "../kernel/world.js";
-import { Echo, type EchoHandlers } from "./echo-service.js";
-import { type RunOn, settledIn, type Transport } from "./test-transport.js";
+import { Machine } from "../../../src/testing/kernel/machine.ts";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.ts";
+import type { NetworkOptions } from "../../../src/testing/network/link.ts";
+import { type NetworkPorts, SimNetwork } from "../../../src/testing/network/sim-network.ts";
+import { World } from "../kernel/world.ts";
+import { Echo, type EchoHandlers } from "./echo-service.ts";
+import { type RunOn, settledIn, type Transport } from "./test-transport.ts";
 
 export interface Node {
   readonly machine: Machine;

@@ -1,9 +1,9 @@
 import { createServer as createSocketServer } from "node:net";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { createServer } from "../../../src/wire/server/grpc-server.js";
-import type { CreateServer, Dial } from "../../../src/wire/transport.js";
-import { TcpProxy } from "../../support/tcp-proxy.js";
-import type { World } from "../kernel/world.js";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { createServer } from "../../../src/wire/server/grpc-server.ts";
+import type { CreateServer, Dial } from "../../../src/wire/transport.ts";
+import { TcpProxy } from "../../support/tcp-proxy.ts";
+import type { World } from "../kernel/world.ts";
 
 /** A transport under test: the real one, or the simulated one of `test-network.ts`. */
 export interface Transport {

@@ -1,7 +1,7 @@
-import { unaryScenarios } from "./call-scenarios.js";
-import { connectionScenarios, shutdownScenarios } from "./connection-scenarios.js";
-import type { Scenario } from "./echo-scenario.js";
-import { pressureScenarios, streamScenarios } from "./stream-scenarios.js";
+import { unaryScenarios } from "./call-scenarios.ts";
+import { connectionScenarios, shutdownScenarios } from "./connection-scenarios.ts";
+import type { Scenario } from "./echo-scenario.ts";
+import { pressureScenarios, streamScenarios } from "./stream-scenarios.ts";
 
 /** All scenarios. They show that the simulated transport behaves like the real one. */
 export const transportContract: readonly Scenario[] = [

@@ -1,10 +1,10 @@
-import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../../src/base/ids.js";
-import type { ClusterStatus } from "../../../src/client/index.js";
-import { allTopics } from "../../../src/core/cluster/all-topics.js";
-import { Violation } from "../checkers/violation.js";
-import type { ClusterSimulation } from "./cluster-simulation.js";
-import type { SimBroker } from "./sim-broker.js";
-import { SimClient, timingOptions } from "./sim-client.js";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../../src/base/ids.ts";
+import type { ClusterStatus } from "../../../src/client/index.ts";
+import { allTopics } from "../../../src/core/cluster/all-topics.ts";
+import { Violation } from "../checkers/violation.ts";
+import type { ClusterSimulation } from "./cluster-simulation.ts";
+import type { SimBroker } from "./sim-broker.ts";
+import { SimClient, timingOptions } from "./sim-client.ts";
 
 /** The time without other faults in which brokers start, connect and elect leaders, at the default pace. */
 const QUIET_MS = 10_000;

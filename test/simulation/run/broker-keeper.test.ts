@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { failure } from "../../../src/testing/disk/disk-image.js";
-import { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import { BrokerKeeper } from "./broker-keeper.js";
-import { ClusterSimulation } from "./cluster-simulation.js";
+import { failure } from "../../../src/testing/disk/disk-image.ts";
+import { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import { BrokerKeeper } from "./broker-keeper.ts";
+import { ClusterSimulation } from "./cluster-simulation.ts";
 
 test("a missing file may end a broker only if a fault has damaged its disk", (context) => {
   const simulation = new ClusterSimulation({ seed: 7, mode: "within", minutes: 0.5 });

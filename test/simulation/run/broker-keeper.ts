@@ -1,8 +1,8 @@
-import { QuireError } from "../../../src/base/errors.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import { Violation } from "../checkers/violation.js";
-import type { ClusterSimulation } from "./cluster-simulation.js";
-import type { SimBroker } from "./sim-broker.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import { Violation } from "../checkers/violation.ts";
+import type { ClusterSimulation } from "./cluster-simulation.ts";
+import type { SimBroker } from "./sim-broker.ts";
 
 /** The longest time until a dead broker is started again, during and after the faults. */
 const DOWN_MS_MAX = 15_000;

@@ -1,25 +1,25 @@
-import { QuireError } from "../../../src/base/errors.js";
-import type { ReplicaId, ReplicaSetId } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
-import { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.js";
-import type { PaceLimits } from "../../../src/core/replica/pace-limits.js";
-import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
-import type { ReplicaManagerOptions } from "../../../src/core/replica/replica-manager-options.js";
-import type { Committed, Proposal, StateMachine } from "../../../src/core/replica/replica-ports.js";
-import { isDamage } from "../../../src/core/storage/database/database.js";
-import type { Log } from "../../../src/core/storage/log.js";
-import type { ReplicaRecord, ReplicaStore } from "../../../src/core/storage/replica-store.js";
-import type { ReplicaManagerObserver } from "../../../src/node/create-replica-manager.js";
-import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
-import { DurableEntries } from "../checkers/durable-entries.js";
-import { DurableJournal } from "../checkers/durable-journal.js";
-import { type DurableDatabases, withSmallLogs } from "../checkers/durable-small-logs.js";
-import type { ReplicaSetChecker } from "../checkers/replica-set-checker.js";
-import { Violation } from "../checkers/violation.js";
-import { watchLog } from "../checkers/watch-log.js";
-import type { ClusterObserver } from "./cluster-observer.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import type { ReplicaId, ReplicaSetId } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import { PartitionState } from "../../../src/core/broker/partition/partition-state.ts";
+import { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.ts";
+import type { PaceLimits } from "../../../src/core/replica/pace-limits.ts";
+import type { LocalReplica } from "../../../src/core/replica/replica.ts";
+import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.ts";
+import type { ReplicaManagerOptions } from "../../../src/core/replica/replica-manager-options.ts";
+import type { Committed, Proposal, StateMachine } from "../../../src/core/replica/replica-ports.ts";
+import { isDamage } from "../../../src/core/storage/database/database.ts";
+import type { Log } from "../../../src/core/storage/log.ts";
+import type { ReplicaRecord, ReplicaStore } from "../../../src/core/storage/replica-store.ts";
+import type { ReplicaManagerObserver } from "../../../src/node/create-replica-manager.ts";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.ts";
+import { DurableEntries } from "../checkers/durable-entries.ts";
+import { DurableJournal } from "../checkers/durable-journal.ts";
+import { type DurableDatabases, withSmallLogs } from "../checkers/durable-small-logs.ts";
+import type { ReplicaSetChecker } from "../checkers/replica-set-checker.ts";
+import { Violation } from "../checkers/violation.ts";
+import { watchLog } from "../checkers/watch-log.ts";
+import type { ClusterObserver } from "./cluster-observer.ts";
 
 const LOW_PACE_LIMITS: PaceLimits = {
   directMax: 1,

@@ -1,9 +1,9 @@
-import { bytes as bytesSerializer, QuireError, type ReceivedBatch } from "../../../src/client/index.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import { digestOf, type HistoryRecorder, outcomeOf } from "./history-recorder.js";
-import type { ProducerPlan, ReaderPlan, TopicPlan } from "./plan.js";
-import { SCHEDULE } from "./queues/queue-plan.js";
-import type { ClientLife } from "./sim-client.js";
+import { bytes as bytesSerializer, QuireError, type ReceivedBatch } from "../../../src/client/index.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import { digestOf, type HistoryRecorder, outcomeOf } from "./history-recorder.ts";
+import type { ProducerPlan, ReaderPlan, TopicPlan } from "./plan.ts";
+import { SCHEDULE } from "./queues/queue-plan.ts";
+import type { ClientLife } from "./sim-client.ts";
 
 /** The number of open sends at which a producer waits. */
 const OPEN_SENDS_MAX = 200;

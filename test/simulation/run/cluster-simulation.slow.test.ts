@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { ClusterSimulation, type Outcome } from "./cluster-simulation.js";
+import { ClusterSimulation, type Outcome } from "./cluster-simulation.ts";
 
 const RUN = { seed: 7, mode: "within", minutes: 0.5 } as const;
 
@@ -17,7 +17,7 @@ function outcomeOf(seed: number): Promise<Outcome> {
 test("the same seed gives the same trace, also in another process", async () => {
   const first = await outcomeOf(RUN.seed);
   const again = await new ClusterSimulation({ ...RUN, linesMax: 100 }).run();
-  const script = `const { ClusterSimulation } = await import(${JSON.stringify(new URL("./cluster-simulation.js", import.meta.url).href)});
+  const script = `const { ClusterSimulation } = await import(${JSON.stringify(new URL("./cluster-simulation.ts", import.meta.url).href)});
     console.log((await new ClusterSimulation(${JSON.stringify(RUN)}).run()).hash);`;
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", script]);
   assert.equal(first.violation, undefined);

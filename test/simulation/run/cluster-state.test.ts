@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
-import { configuration } from "../checkers/replica-set-script.js";
-import { mayHaveHalted } from "./cluster-state.js";
+import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.ts";
+import { configuration } from "../checkers/replica-set-script.ts";
+import { mayHaveHalted } from "./cluster-state.ts";
 
 type Log = "whole" | "torn" | "damaged" | "lost";
 

@@ -1,11 +1,11 @@
 /** The state of all replicas in running brokers, for deciding whether a cluster has settled. */
-import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../../src/base/ids.js";
-import type { Configuration, Member, QuorumSet } from "../../../src/core/consensus/types.js";
-import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
-import { whyUnsettled } from "../checkers/final-agreement.js";
-import type { SettlingReplica } from "../checkers/observations.js";
-import type { SimBroker } from "./sim-broker.js";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../../src/base/ids.ts";
+import type { Configuration, Member, QuorumSet } from "../../../src/core/consensus/types.ts";
+import type { LocalReplica } from "../../../src/core/replica/replica.ts";
+import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.ts";
+import { whyUnsettled } from "../checkers/final-agreement.ts";
+import type { SettlingReplica } from "../checkers/observations.ts";
+import type { SimBroker } from "./sim-broker.ts";
 
 export const managersOf = (brokers: readonly SimBroker[]): LocalReplicaManager[] =>
   brokers.flatMap(({ replicas }) => replicas ?? []);

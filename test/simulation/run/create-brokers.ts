@@ -1,8 +1,8 @@
-import type { BrokerKeeper } from "./broker-keeper.js";
-import type { ClusterSimulation } from "./cluster-simulation.js";
-import { machineFlags } from "./machines.js";
-import { SimBroker } from "./sim-broker.js";
-import { verificationFlags } from "./unread-rot.js";
+import type { BrokerKeeper } from "./broker-keeper.ts";
+import type { ClusterSimulation } from "./cluster-simulation.ts";
+import { machineFlags } from "./machines.ts";
+import { SimBroker } from "./sim-broker.ts";
+import { verificationFlags } from "./unread-rot.ts";
 
 /** Creates the founders of a run, and the machines that can join. */
 export function createBrokers(

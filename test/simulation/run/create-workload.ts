@@ -1,10 +1,10 @@
-import { KIB } from "../../../src/base/limits.js";
-import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
-import type { World } from "../kernel/world.js";
-import { produce, read } from "./client-workload.js";
-import type { HistoryRecorder } from "./history-recorder.js";
-import type { Plan } from "./plan.js";
-import { SimClient, timingOptions } from "./sim-client.js";
+import { KIB } from "../../../src/base/limits.ts";
+import type { SimNetwork } from "../../../src/testing/network/sim-network.ts";
+import type { World } from "../kernel/world.ts";
+import { produce, read } from "./client-workload.ts";
+import type { HistoryRecorder } from "./history-recorder.ts";
+import type { Plan } from "./plan.ts";
+import { SimClient, timingOptions } from "./sim-client.ts";
 
 export interface WorkloadOptions {
   readonly world: World;

@@ -1,14 +1,14 @@
-import { QuireError } from "../../../src/base/errors.js";
-import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
-import { MIB } from "../../../src/base/limits.js";
-import type { Machine } from "../../../src/testing/kernel/machine.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { BrokerKeeper } from "./broker-keeper.js";
-import type { ClusterSimulation } from "./cluster-simulation.js";
-import type { FaultKind } from "./fault-kinds.js";
-import { besideOf, machinesOf, racksOf } from "./machines.js";
-import { isWitnessed, type Snapshot, snapshotOf } from "./rollbacks.js";
-import type { SimBroker } from "./sim-broker.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { METADATA_REPLICA_SET } from "../../../src/base/ids.ts";
+import { MIB } from "../../../src/base/limits.ts";
+import type { Machine } from "../../../src/testing/kernel/machine.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import type { BrokerKeeper } from "./broker-keeper.ts";
+import type { ClusterSimulation } from "./cluster-simulation.ts";
+import type { FaultKind } from "./fault-kinds.ts";
+import { besideOf, machinesOf, racksOf } from "./machines.ts";
+import { isWitnessed, type Snapshot, snapshotOf } from "./rollbacks.ts";
+import type { SimBroker } from "./sim-broker.ts";
 
 export interface FaultContext {
   readonly simulation: ClusterSimulation;

@@ -1,13 +1,13 @@
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import { BrokerKeeper } from "./broker-keeper.js";
-import type { ClusterSimulation } from "./cluster-simulation.js";
-import { createFaultActions } from "./fault-actions.js";
-import { ALL_FAULT_KINDS, type FaultKind } from "./fault-kinds.js";
-import { besideOf } from "./machines.js";
-import { Rollbacks } from "./rollbacks.js";
-import { SickDisks } from "./sick-disks.js";
-import type { SimBroker } from "./sim-broker.js";
-import { AimedFaults } from "./transactions/aimed-faults.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import { BrokerKeeper } from "./broker-keeper.ts";
+import type { ClusterSimulation } from "./cluster-simulation.ts";
+import { createFaultActions } from "./fault-actions.ts";
+import { ALL_FAULT_KINDS, type FaultKind } from "./fault-kinds.ts";
+import { besideOf } from "./machines.ts";
+import { Rollbacks } from "./rollbacks.ts";
+import { SickDisks } from "./sick-disks.ts";
+import type { SimBroker } from "./sim-broker.ts";
+import { AimedFaults } from "./transactions/aimed-faults.ts";
 
 const DAY_MS = 86_400_000;
 /** The free space on every disk after the faults. */

@@ -1,11 +1,11 @@
-import { bytes, type Quire } from "../../../src/client/index.js";
-import type { FinalRead } from "../checkers/client-history.js";
-import { recordsOf } from "./client-workload.js";
-import type { ClusterSimulation } from "./cluster-simulation.js";
-import { isOfWorkload } from "./mix/feature.js";
-import { queuesOf } from "./plan.js";
-import { SimClient } from "./sim-client.js";
-import { readToEnd } from "./transactions/committed-readers.js";
+import { bytes, type Quire } from "../../../src/client/index.ts";
+import type { FinalRead } from "../checkers/client-history.ts";
+import { recordsOf } from "./client-workload.ts";
+import type { ClusterSimulation } from "./cluster-simulation.ts";
+import { isOfWorkload } from "./mix/feature.ts";
+import { queuesOf } from "./plan.ts";
+import { SimClient } from "./sim-client.ts";
+import { readToEnd } from "./transactions/committed-readers.ts";
 
 type Growing<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer Item)[] ? Item[] : T[K] };
 

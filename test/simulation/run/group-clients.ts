@@ -1,15 +1,15 @@
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
-import type { World } from "../kernel/world.js";
-import type { GroupObserver } from "./group-observer.js";
-import { operateGroup } from "./group-operator.js";
-import type { GroupPlan } from "./group-plan.js";
-import type { HistoryRecorder } from "./history-recorder.js";
-import { sendLateRequests } from "./late-requests.js";
-import { type ClientLife, SimClient, type SimClientOptions } from "./sim-client.js";
-import { runGroupMember } from "./sim-group-member.js";
-import { type Ending, type Goal, obstacleOf, stillWorking, type Workload } from "./simulated-protocol.js";
-import { whyGroupUnsettled } from "./unsettled-group.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import type { SimNetwork } from "../../../src/testing/network/sim-network.ts";
+import type { World } from "../kernel/world.ts";
+import type { GroupObserver } from "./group-observer.ts";
+import { operateGroup } from "./group-operator.ts";
+import type { GroupPlan } from "./group-plan.ts";
+import type { HistoryRecorder } from "./history-recorder.ts";
+import { sendLateRequests } from "./late-requests.ts";
+import { type ClientLife, SimClient, type SimClientOptions } from "./sim-client.ts";
+import { runGroupMember } from "./sim-group-member.ts";
+import { type Ending, type Goal, obstacleOf, stillWorking, type Workload } from "./simulated-protocol.ts";
+import { whyGroupUnsettled } from "./unsettled-group.ts";
 
 export interface GroupClientsOptions {
   readonly world: World;

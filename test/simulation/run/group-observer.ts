@@ -1,19 +1,19 @@
-import type { ReplicaSetId } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { decodeTrimEntry } from "../../../src/core/broker/formats/trim-entry.js";
-import { GroupOffsetTable } from "../../../src/core/broker/group-offsets/group-offset-table.js";
-import { decodeGroupOffsetsEntry } from "../../../src/core/broker/group-offsets/group-offsets-entry.js";
-import type { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
-import type { GroupChange, GroupInfo } from "../../../src/core/cluster/group-info.js";
-import { decodeCommand } from "../../../src/core/cluster/metadata/metadata-command.js";
-import type { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.js";
-import { RingBuffer } from "../../../src/testing/kernel/ring-buffer.js";
-import { type AppliedChange, AppliedGroupOffsets } from "../checkers/applied-group-offsets.js";
-import { GroupAssignments } from "../checkers/group-assignments.js";
-import { type ConsumeRules, HandledRecords } from "../checkers/handled-records.js";
-import { type Problem, Violation } from "../checkers/violation.js";
-import { OwnedPartitions } from "./owned-partitions.js";
-import { ProcessedPartitions } from "./processed-partitions.js";
+import type { ReplicaSetId } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import { decodeTrimEntry } from "../../../src/core/broker/formats/trim-entry.ts";
+import { GroupOffsetTable } from "../../../src/core/broker/group-offsets/group-offset-table.ts";
+import { decodeGroupOffsetsEntry } from "../../../src/core/broker/group-offsets/group-offsets-entry.ts";
+import type { PartitionState } from "../../../src/core/broker/partition/partition-state.ts";
+import type { GroupChange, GroupInfo } from "../../../src/core/cluster/group-info.ts";
+import { decodeCommand } from "../../../src/core/cluster/metadata/metadata-command.ts";
+import type { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.ts";
+import { RingBuffer } from "../../../src/testing/kernel/ring-buffer.ts";
+import { type AppliedChange, AppliedGroupOffsets } from "../checkers/applied-group-offsets.ts";
+import { GroupAssignments } from "../checkers/group-assignments.ts";
+import { type ConsumeRules, HandledRecords } from "../checkers/handled-records.ts";
+import { type Problem, Violation } from "../checkers/violation.ts";
+import { OwnedPartitions } from "./owned-partitions.ts";
+import { ProcessedPartitions } from "./processed-partitions.ts";
 
 /** What all replicas of a partition together show. */
 interface ObservedPartition {

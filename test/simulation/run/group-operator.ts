@@ -1,9 +1,9 @@
-import { type Quire, QuireError } from "../../../src/client/index.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { World } from "../kernel/world.js";
-import type { GroupObserver } from "./group-observer.js";
-import type { GroupPlan } from "./group-plan.js";
-import type { ClientLife, SimClient } from "./sim-client.js";
+import { type Quire, QuireError } from "../../../src/client/index.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import type { World } from "../kernel/world.ts";
+import type { GroupObserver } from "./group-observer.ts";
+import type { GroupPlan } from "./group-plan.ts";
+import type { ClientLife, SimClient } from "./sim-client.ts";
 
 export interface GroupOperatorOptions {
   readonly world: World;

@@ -1,4 +1,4 @@
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
 
 export interface GroupPlan {
   readonly name: string;

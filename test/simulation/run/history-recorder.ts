@@ -1,8 +1,8 @@
 import { crc32 } from "node:zlib";
-import type { AcksName } from "../../../src/base/records/record-batch.js";
-import { QuireError } from "../../../src/client/index.js";
-import type { FinalRead, History, Outcome, Poll, Seek, Send, Trim } from "../checkers/client-history.js";
-import type { World } from "../kernel/world.js";
+import type { AcksName } from "../../../src/base/records/record-batch.ts";
+import { QuireError } from "../../../src/client/index.ts";
+import type { FinalRead, History, Outcome, Poll, Seek, Send, Trim } from "../checkers/client-history.ts";
+import type { World } from "../kernel/world.ts";
 
 type Growing<T> = { -readonly [K in keyof T]: T[K] };
 

@@ -1,12 +1,12 @@
-import { QuireError } from "../../../src/client/index.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { groupService } from "../../../src/wire/services.js";
-import { fromStatus } from "../../../src/wire/status.js";
-import type { GroupObserver } from "./group-observer.js";
-import type { GroupPlan } from "./group-plan.js";
-import type { ClientLife } from "./sim-client.js";
+import { QuireError } from "../../../src/client/index.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import type { SimNetwork } from "../../../src/testing/network/sim-network.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import { groupService } from "../../../src/wire/services.ts";
+import { fromStatus } from "../../../src/wire/status.ts";
+import type { GroupObserver } from "./group-observer.ts";
+import type { GroupPlan } from "./group-plan.ts";
+import type { ClientLife } from "./sim-client.ts";
 
 export interface LateRequestsOptions {
   readonly network: SimNetwork;

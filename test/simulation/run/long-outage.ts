@@ -1,11 +1,11 @@
-import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
-import type { Topic } from "../../../src/client/index.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import { Violation } from "../checkers/violation.js";
-import type { ClusterSimulation } from "./cluster-simulation.js";
-import { replicasBySet } from "./cluster-state.js";
-import type { SimBroker } from "./sim-broker.js";
-import { type ClientLife, SimClient, timingOptions } from "./sim-client.js";
+import { METADATA_REPLICA_SET } from "../../../src/base/ids.ts";
+import type { Topic } from "../../../src/client/index.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import { Violation } from "../checkers/violation.ts";
+import type { ClusterSimulation } from "./cluster-simulation.ts";
+import { replicasBySet } from "./cluster-state.ts";
+import type { SimBroker } from "./sim-broker.ts";
+import { type ClientLife, SimClient, timingOptions } from "./sim-client.ts";
 
 const TOPIC = "outage";
 const PARTITIONS = [0, 1, 2];

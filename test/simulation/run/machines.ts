@@ -2,10 +2,10 @@
  * The machines and racks of a run. Each broker has its own `Machine`, with an address and a disk, like a container.
  * Brokers with the same setting `machine` share their clocks, and fail together.
  */
-import { violation } from "../checkers/violation.js";
-import { newestMetadata } from "./operations/unfinished-operations.js";
-import type { Plan } from "./plan.js";
-import type { SimBroker } from "./sim-broker.js";
+import { violation } from "../checkers/violation.ts";
+import { newestMetadata } from "./operations/unfinished-operations.ts";
+import type { Plan } from "./plan.ts";
+import type { SimBroker } from "./sim-broker.ts";
 
 /** Returns the settings that `processes` gives a broker. Further brokers join the machine of a founder. */
 export function machineFlags({ brokers, racks, furtherBrokers = [] }: Plan, nodeId: number): Record<string, string> {

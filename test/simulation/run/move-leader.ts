@@ -1,7 +1,7 @@
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import { ignoreRefusal } from "./queues/sim-worker.js";
-import type { SimBroker } from "./sim-broker.js";
-import type { StateOf } from "./state-comparer.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import { ignoreRefusal } from "./queues/sim-worker.ts";
+import type { SimBroker } from "./sim-broker.ts";
+import type { StateOf } from "./state-comparer.ts";
 
 interface MoveOptions {
   /** Only a replica that has such a state moves. */

@@ -1,10 +1,10 @@
-import { bytes, type Quire, QuireError } from "../../../src/client/index.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
-import type { World } from "../kernel/world.js";
-import { digestOf, type HistoryRecorder, outcomeOf } from "./history-recorder.js";
-import { losableDisks, type Plan, queuesOf, quorumsOf, type TopicPlan } from "./plan.js";
-import { SimClient } from "./sim-client.js";
+import { bytes, type Quire, QuireError } from "../../../src/client/index.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import type { SimNetwork } from "../../../src/testing/network/sim-network.ts";
+import type { World } from "../kernel/world.ts";
+import { digestOf, type HistoryRecorder, outcomeOf } from "./history-recorder.ts";
+import { losableDisks, type Plan, queuesOf, quorumsOf, type TopicPlan } from "./plan.ts";
+import { SimClient } from "./sim-client.ts";
 
 export interface OperatorOptions {
   readonly world: World;

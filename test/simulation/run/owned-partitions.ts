@@ -1,6 +1,6 @@
-import { type MemberHostPorts, startLocalMemberHost } from "../../../src/client/consume/local-member-host.js";
-import type { MemberEvent, MemberHostMessage, StartMemberHost } from "../../../src/client/consume/member-messages.js";
-import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
+import { type MemberHostPorts, startLocalMemberHost } from "../../../src/client/consume/local-member-host.ts";
+import type { MemberEvent, MemberHostMessage, StartMemberHost } from "../../../src/client/consume/member-messages.ts";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.ts";
 
 interface LiveMember {
   readonly group: string;

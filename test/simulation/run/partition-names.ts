@@ -1,5 +1,5 @@
-import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../../src/base/ids.js";
-import type { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.js";
+import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../../src/base/ids.ts";
+import type { MetadataMachine } from "../../../src/core/cluster/metadata/metadata-machine.ts";
 
 /** The names of all partitions that ever existed. A topic that is created again has new replica sets. */
 export class PartitionNames {

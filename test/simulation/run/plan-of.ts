@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import type { World } from "../kernel/world.js";
-import { withCompaction } from "./compaction/compaction-plan.js";
-import { withJobs } from "./jobs/jobs-plan.js";
-import { drawMix } from "./mix/draw-mix.js";
-import { drawOperations } from "./operations/cluster-changes.js";
-import { drawPlan, type Plan, type PlanOptions } from "./plan.js";
-import { withQueues } from "./queues/queue-plan.js";
-import { simulatedClients } from "./simulated-clients.js";
-import type { SimulatedProtocol } from "./simulated-protocol.js";
-import { withTiers } from "./tiers/tiers-plan.js";
-import { withTransactions } from "./transactions/transaction-plan.js";
+import type { World } from "../kernel/world.ts";
+import { withCompaction } from "./compaction/compaction-plan.ts";
+import { withJobs } from "./jobs/jobs-plan.ts";
+import { drawMix } from "./mix/draw-mix.ts";
+import { drawOperations } from "./operations/cluster-changes.ts";
+import { drawPlan, type Plan, type PlanOptions } from "./plan.ts";
+import { withQueues } from "./queues/queue-plan.ts";
+import { simulatedClients } from "./simulated-clients.ts";
+import type { SimulatedProtocol } from "./simulated-protocol.ts";
+import { withTiers } from "./tiers/tiers-plan.ts";
+import { withTransactions } from "./transactions/transaction-plan.ts";
 
 const WITH_CLIENTS = new Map<string, SimulatedProtocol["withClients"]>([
   ["compaction", withCompaction],

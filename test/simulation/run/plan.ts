@@ -1,16 +1,16 @@
-import { KIB, MIB } from "../../../src/base/limits.js";
-import { quorumProblem } from "../../../src/base/topics/quorum-settings.js";
-import type { TopicSettings } from "../../../src/client/index.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { CompactionPlan } from "./compaction/compaction-plan.js";
-import { DECEPTIVE, FAULT_KINDS, type FaultKind, FOLDER_DAMAGE, isDeceptive, isDestructive } from "./fault-kinds.js";
-import { drawGroups, type GroupPlan } from "./group-plan.js";
-import type { JobsPlan } from "./jobs/jobs-plan.js";
-import type { MixPlan } from "./mix/feature.js";
-import type { QueuesPlan } from "./queues/queue-plan.js";
-import type { ProtocolPlan } from "./simulated-protocol.js";
-import type { TiersPlan } from "./tiers/tiers-plan.js";
-import type { TransactionsPlan } from "./transactions/transaction-plan.js";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import { quorumProblem } from "../../../src/base/topics/quorum-settings.ts";
+import type { TopicSettings } from "../../../src/client/index.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import type { CompactionPlan } from "./compaction/compaction-plan.ts";
+import { DECEPTIVE, FAULT_KINDS, type FaultKind, FOLDER_DAMAGE, isDeceptive, isDestructive } from "./fault-kinds.ts";
+import { drawGroups, type GroupPlan } from "./group-plan.ts";
+import type { JobsPlan } from "./jobs/jobs-plan.ts";
+import type { MixPlan } from "./mix/feature.ts";
+import type { QueuesPlan } from "./queues/queue-plan.ts";
+import type { ProtocolPlan } from "./simulated-protocol.ts";
+import type { TiersPlan } from "./tiers/tiers-plan.ts";
+import type { TransactionsPlan } from "./transactions/transaction-plan.ts";
 
 /**
  * `within`: the faults damage only as many disks as every replica set can lose. The cluster must be safe, and serve

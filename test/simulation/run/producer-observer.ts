@@ -1,12 +1,12 @@
-import { offset, type ReplicaSetId } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { isMerged, partsOf } from "../../../src/core/broker/formats/merged-index.js";
-import type { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
-import { ProducerTable } from "../../../src/core/broker/producers/producer-table.js";
-import { decodeProducersEntry } from "../../../src/core/broker/producers/producers-entry.js";
-import { AppliedProducers } from "../checkers/applied-producers.js";
-import { Violation } from "../checkers/violation.js";
-import type { PartitionNames } from "./partition-names.js";
+import { offset, type ReplicaSetId } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import { isMerged, partsOf } from "../../../src/core/broker/formats/merged-index.ts";
+import type { PartitionState } from "../../../src/core/broker/partition/partition-state.ts";
+import { ProducerTable } from "../../../src/core/broker/producers/producer-table.ts";
+import { decodeProducersEntry } from "../../../src/core/broker/producers/producers-entry.ts";
+import { AppliedProducers } from "../checkers/applied-producers.ts";
+import { Violation } from "../checkers/violation.ts";
+import type { PartitionNames } from "./partition-names.ts";
 
 /**
  * Checks the idempotent producers that each replica of a partition knows: after it has restored a snapshot, and at each

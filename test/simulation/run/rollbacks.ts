@@ -1,10 +1,10 @@
-import { areRivals, findFork, type Sighting, type Timeline, withRun } from "../../../src/core/rollback/timeline.js";
-import { decodeValue } from "../../../src/core/storage/database/database-content.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { DiskCopy, SimDisk } from "../disk/sim-disk.js";
-import type { BrokerKeeper } from "./broker-keeper.js";
-import type { ClusterSimulation } from "./cluster-simulation.js";
-import type { SimBroker } from "./sim-broker.js";
+import { areRivals, findFork, type Sighting, type Timeline, withRun } from "../../../src/core/rollback/timeline.ts";
+import { decodeValue } from "../../../src/core/storage/database/database-content.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import type { DiskCopy, SimDisk } from "../disk/sim-disk.ts";
+import type { BrokerKeeper } from "./broker-keeper.ts";
+import type { ClusterSimulation } from "./cluster-simulation.ts";
+import type { SimBroker } from "./sim-broker.ts";
 
 const STEP_MS_MAX = 6_000;
 /** Mixed runs are short. */

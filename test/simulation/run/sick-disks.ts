@@ -1,12 +1,12 @@
-import { isWritable } from "../../../src/base/cluster/disk-health.js";
-import type { NodeId } from "../../../src/base/ids.js";
-import { MIB } from "../../../src/base/limits.js";
-import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
-import { Violation } from "../checkers/violation.js";
-import type { ClusterSimulation } from "./cluster-simulation.js";
-import type { SimBroker } from "./sim-broker.js";
+import { isWritable } from "../../../src/base/cluster/disk-health.ts";
+import type { NodeId } from "../../../src/base/ids.ts";
+import { MIB } from "../../../src/base/limits.ts";
+import type { LocalReplica } from "../../../src/core/replica/replica.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.ts";
+import { Violation } from "../checkers/violation.ts";
+import type { ClusterSimulation } from "./cluster-simulation.ts";
+import type { SimBroker } from "./sim-broker.ts";
 
 const KINDS = ["hung", "failing", "filled"] as const;
 const CHECK_MS = 500;

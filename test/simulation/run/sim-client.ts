@@ -1,14 +1,14 @@
-import { connectWith } from "../../../src/client/connect.js";
-import type { MemberHostPorts } from "../../../src/client/consume/local-member-host.js";
-import type { StartMemberHost } from "../../../src/client/consume/member-messages.js";
-import type { ConnectOptions } from "../../../src/client/options/connect-options.js";
-import type { Quire } from "../../../src/client/quire.js";
-import type { ClientPorts } from "../../../src/client/shared/client-ports.js";
-import type { ByteSocket } from "../../../src/server/listener/socket-port.js";
-import { Machine } from "../../../src/testing/kernel/machine.js";
-import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
-import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
-import type { World } from "../kernel/world.js";
+import { connectWith } from "../../../src/client/connect.ts";
+import type { MemberHostPorts } from "../../../src/client/consume/local-member-host.ts";
+import type { StartMemberHost } from "../../../src/client/consume/member-messages.ts";
+import type { ConnectOptions } from "../../../src/client/options/connect-options.ts";
+import type { Quire } from "../../../src/client/quire.ts";
+import type { ClientPorts } from "../../../src/client/shared/client-ports.ts";
+import type { ByteSocket } from "../../../src/server/listener/socket-port.ts";
+import { Machine } from "../../../src/testing/kernel/machine.ts";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.ts";
+import type { SimNetwork } from "../../../src/testing/network/sim-network.ts";
+import type { World } from "../kernel/world.ts";
 
 export interface SimClientOptions {
   readonly world: World;

@@ -6,13 +6,13 @@ import {
   HandlerFailure,
   QuireError,
   type ReceivedRecord,
-} from "../../../src/client/index.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { HandledRecords, Tenure } from "../checkers/handled-records.js";
-import type { GroupObserver } from "./group-observer.js";
-import type { GroupPlan, MemberPlan } from "./group-plan.js";
-import { digestOf, type HistoryRecorder } from "./history-recorder.js";
-import type { ClientLife } from "./sim-client.js";
+} from "../../../src/client/index.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import type { HandledRecords, Tenure } from "../checkers/handled-records.ts";
+import type { GroupObserver } from "./group-observer.ts";
+import type { GroupPlan, MemberPlan } from "./group-plan.ts";
+import { digestOf, type HistoryRecorder } from "./history-recorder.ts";
+import type { ClientLife } from "./sim-client.ts";
 
 export interface GroupMemberOptions {
   readonly name: string;

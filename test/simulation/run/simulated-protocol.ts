@@ -1,12 +1,12 @@
 /** What the simulation needs to run the clients of a protocol. The protocols are listed in test/support/installed. */
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
-import type { Violation } from "../checkers/violation.js";
-import type { World } from "../kernel/world.js";
-import type { Plan } from "./plan.js";
-import type { SimBroker } from "./sim-broker.js";
-import type { SimClient } from "./sim-client.js";
-import type { Tally } from "./tally.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import type { SimNetwork } from "../../../src/testing/network/sim-network.ts";
+import type { Violation } from "../checkers/violation.ts";
+import type { World } from "../kernel/world.ts";
+import type { Plan } from "./plan.ts";
+import type { SimBroker } from "./sim-broker.ts";
+import type { SimClient } from "./sim-client.ts";
+import type { Tally } from "./tally.ts";
 
 export interface SimulatedProtocol {
   /** The name of its option of `npm run sim`. */

@@ -1,5 +1,5 @@
-import type { findState } from "../../../src/core/broker/partition/partition-state.js";
-import type { SimBroker } from "./sim-broker.js";
+import type { findState } from "../../../src/core/broker/partition/partition-state.ts";
+import type { SimBroker } from "./sim-broker.ts";
 
 export type StateOf = (
   replica: Parameters<typeof findState>[0],

@@ -1,5 +1,5 @@
-import { type Logger, silentLogger } from "../../../src/base/ports.js";
-import type { Timeline } from "../../../src/testing/kernel/timeline.js";
+import { type Logger, silentLogger } from "../../../src/base/ports.ts";
+import type { Timeline } from "../../../src/testing/kernel/timeline.ts";
 
 /** A logger that writes the log lines of a broker to the trace, if the trace keeps lines. */
 export function traceLogger(world: Timeline, name: string, onLine?: (message: string) => void): Logger {

@@ -1,11 +1,11 @@
-import type { ReplicaSetId } from "../../../src/base/ids.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { decodeTrimEntry } from "../../../src/core/broker/formats/trim-entry.js";
-import type { StateMachine } from "../../../src/core/replica/replica-ports.js";
-import { Violation } from "../checkers/violation.js";
-import type { HistoryRecorder } from "./history-recorder.js";
-import type { PartitionNames } from "./partition-names.js";
-import { isTimeCertain, type Plan } from "./plan.js";
+import type { ReplicaSetId } from "../../../src/base/ids.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import { decodeTrimEntry } from "../../../src/core/broker/formats/trim-entry.ts";
+import type { StateMachine } from "../../../src/core/replica/replica-ports.ts";
+import { Violation } from "../checkers/violation.ts";
+import type { HistoryRecorder } from "./history-recorder.ts";
+import type { PartitionNames } from "./partition-names.ts";
+import { isTimeCertain, type Plan } from "./plan.ts";
 
 export interface TrimObserverOptions {
   readonly plan: Plan;

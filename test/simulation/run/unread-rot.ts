@@ -1,10 +1,10 @@
 /** Rot in data that nobody reads, at the end of a run, and the verification cycle that must repair it. */
-import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import { damagedFilesOf, filesOf, storedEntriesOf } from "../checkers/stored-files.js";
-import { Violation } from "../checkers/violation.js";
-import type { ClusterSimulation } from "./cluster-simulation.js";
-import type { SimBroker } from "./sim-broker.js";
+import type { LocalReplica } from "../../../src/core/replica/replica.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import { damagedFilesOf, filesOf, storedEntriesOf } from "../checkers/stored-files.ts";
+import { Violation } from "../checkers/violation.ts";
+import type { ClusterSimulation } from "./cluster-simulation.ts";
+import type { SimBroker } from "./sim-broker.ts";
 
 interface Copy {
   readonly broker: SimBroker;

@@ -1,6 +1,6 @@
-import type { ReplicaSetId } from "../../../src/base/ids.js";
-import type { GroupObserver } from "./group-observer.js";
-import type { GroupPlan } from "./group-plan.js";
+import type { ReplicaSetId } from "../../../src/base/ids.ts";
+import type { GroupObserver } from "./group-observer.ts";
+import type { GroupPlan } from "./group-plan.ts";
 
 /**
  * Returns why a group has not settled after the faults, or undefined. In a settled group, each partition of its

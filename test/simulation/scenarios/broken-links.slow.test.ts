@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterReport } from "../../../src/cli/doctor/ask-cluster.js";
-import { allowsRestart, criticalLines, isHealthy } from "../../../src/cli/status/critical-problems.js";
-import { missingInCluster } from "../../../src/cli/status/incomplete-replicas.js";
-import type { ClusterStatus } from "../../../src/client/index.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { cutOff } from "./cut-off.js";
-import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import { clusterReport } from "../../../src/cli/doctor/ask-cluster.ts";
+import { allowsRestart, criticalLines, isHealthy } from "../../../src/cli/status/critical-problems.ts";
+import { missingInCluster } from "../../../src/cli/status/incomplete-replicas.ts";
+import type { ClusterStatus } from "../../../src/client/index.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { cutOff } from "./cut-off.ts";
+import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 const run = (script: Parameters<typeof Scenario.run>[0]): Promise<void> =>
   Scenario.run(script, { partitions: 3 }, { measures: true });

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import { checkHigherQuorums } from "../../../src/tools/cluster-file/risks/check-higher-quorums.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import { checkHigherQuorums } from "../../../src/tools/cluster-file/risks/check-higher-quorums.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 async function loseThird(scenario: Scenario): Promise<SimBroker> {
   const third = scenario.brokers[2] as SimBroker;

@@ -1,17 +1,17 @@
-import { Machine } from "../../../src/testing/kernel/machine.js";
-import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
-import { openBidi } from "../../../src/wire/call.js";
+import { Machine } from "../../../src/testing/kernel/machine.ts";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.ts";
+import { openBidi } from "../../../src/wire/call.ts";
 import type {
   ConsumeOpenMessage,
   ConsumePositionMessage,
   ConsumeRequest,
   ConsumeResponse,
-} from "../../../src/wire/generated/messages.js";
-import type { Init } from "../../../src/wire/messages/messages.js";
-import { groupService } from "../../../src/wire/services.js";
-import { fromGrpcError } from "../../../src/wire/status.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { GROUP, type Scenario } from "./scenario.js";
+} from "../../../src/wire/generated/messages.ts";
+import type { Init } from "../../../src/wire/messages/messages.ts";
+import { groupService } from "../../../src/wire/services.ts";
+import { fromGrpcError } from "../../../src/wire/status.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { GROUP, type Scenario } from "./scenario.ts";
 
 const RETRY_MS = 200;
 /** Half of the default session timeout. */

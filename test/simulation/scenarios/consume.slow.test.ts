@@ -1,11 +1,11 @@
 /** The Consume stream, with a program that has only generated stubs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { CreateTopicOptions, GroupDescription } from "../../../src/client/index.js";
-import { NamedPosition } from "../../../src/wire/messages/messages.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { ConsumeProgram, type ProgramOptions } from "./consume-program.js";
-import { GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import type { CreateTopicOptions, GroupDescription } from "../../../src/client/index.ts";
+import { NamedPosition } from "../../../src/wire/messages/messages.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { ConsumeProgram, type ProgramOptions } from "./consume-program.ts";
+import { GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 interface Stage extends ScenarioClient {
   readonly scenario: Scenario;

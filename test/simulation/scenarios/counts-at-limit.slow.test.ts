@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { limits, queueLimits } from "../../../src/base/limits.js";
-import { Scenario, SECOND_MS } from "./scenario.js";
+import { limits, queueLimits } from "../../../src/base/limits.ts";
+import { Scenario, SECOND_MS } from "./scenario.ts";
 
 test("whatever would exceed a count of the cluster is refused at once, with the limit", (context) =>
   Scenario.run(async (scenario, { quire, topic }) => {

@@ -1,5 +1,5 @@
-import type { SimBroker } from "../run/sim-broker.js";
-import type { Scenario } from "./scenario.js";
+import type { SimBroker } from "../run/sim-broker.ts";
+import type { Scenario } from "./scenario.ts";
 
 /** Blocks the network between one broker and the others, until the returned function is called. */
 export function cutOff({ network, brokers }: Scenario, broker: SimBroker, from = brokers): () => void {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { SimBroker } from "../run/sim-broker.js";
-import { Scenario } from "./scenario.js";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { Scenario } from "./scenario.ts";
 
 const ROUNDS = 24;
 

@@ -1,7 +1,7 @@
 /** Broker 1 has a clock of the future, broker 2 a right one, and broker 3 is down. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DAY_MS, MINUTE_MS, Scenario, SECOND_MS } from "./scenario.js";
+import { DAY_MS, MINUTE_MS, Scenario, SECOND_MS } from "./scenario.ts";
 
 test("a restarted broker whose clock is right accepts valid tokens, although its only peer is days ahead", () =>
   Scenario.run(

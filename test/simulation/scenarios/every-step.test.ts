@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { atEveryStep } from "./every-step.js";
+import { atEveryStep } from "./every-step.ts";
 
 test("a scenario that fails after a fault names the step and how to replay it", () =>
   assert.rejects(

@@ -5,9 +5,9 @@
  */
 import assert from "node:assert/strict";
 import { relative } from "node:path";
-import type { CreateTopicOptions } from "../../../src/client/index.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import type { CreateTopicOptions } from "../../../src/client/index.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 export interface StepFault {
   /**
@@ -104,8 +104,7 @@ export async function runWithFault(
   await Scenario.run(prepare, options.topic, { listeners: options.listeners ?? [] }).catch((cause: unknown) => {
     const fault =
       faultStep === 0 ? "without a fault" : `after "${options.action}" of the ${options.victim} at step ${faultStep}`;
-    const file =
-      process.argv[1]?.endsWith(".test.js") === true ? relative(".", process.argv[1]) : "dist/test/PATH.test.js";
+    const file = process.argv[1]?.endsWith(".test.ts") === true ? relative(".", process.argv[1]) : "test/PATH.test.ts";
     throw new Error(
       `the scenario fails ${fault}: ${cause}\nreplay: TEST_STEP=${faultStep} node --enable-source-maps ${file}`,
       { cause },

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
-import { QueueState } from "../../../src/core/broker/queues/state/queue-state.js";
-import type { Replica } from "../../../src/core/replica/replica-ports.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { queueService } from "../../../src/wire/services.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { assertBetween, GROUP, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { PartitionState } from "../../../src/core/broker/partition/partition-state.ts";
+import { QueueState } from "../../../src/core/broker/queues/state/queue-state.ts";
+import type { Replica } from "../../../src/core/replica/replica-ports.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import { queueService } from "../../../src/wire/services.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { assertBetween, GROUP, numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const EU = { key: "eu" };
 const US = { key: "us" };

@@ -1,13 +1,13 @@
 /** Filters of readers and consumer groups, together with other features. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PartitionBuffers } from "../../../src/client/consume/partition-buffers.js";
-import type { ReadOptions, Topic } from "../../../src/client/index.js";
-import { ReadSession } from "../../../src/client/read/read-session.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { clientChannelOptions } from "../../../src/wire/channel-options.js";
-import { fetchService, produceService, transactionService } from "../../../src/wire/services.js";
-import { assertBetween, GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import { PartitionBuffers } from "../../../src/client/consume/partition-buffers.ts";
+import type { ReadOptions, Topic } from "../../../src/client/index.ts";
+import { ReadSession } from "../../../src/client/read/read-session.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import { clientChannelOptions } from "../../../src/wire/channel-options.ts";
+import { fetchService, produceService, transactionService } from "../../../src/wire/services.ts";
+import { assertBetween, GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 const filter = { key: "even.#" };
 const keyOf = (value: number): string => `${value % 2 === 0 ? "even" : "odd"}.${value}`;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { atEveryStep, STEP_FAULTS } from "./every-step.js";
-import { FlowStage } from "./flow-stage.js";
-import { GROUP, SECOND_MS } from "./scenario.js";
+import { atEveryStep, STEP_FAULTS } from "./every-step.ts";
+import { FlowStage } from "./flow-stage.ts";
+import { GROUP, SECOND_MS } from "./scenario.ts";
 
 for (const fault of STEP_FAULTS) {
   test(`a flow is written once and its parent runs once with all results, after "${fault.action}" of the ${fault.victim} at any step`, () =>

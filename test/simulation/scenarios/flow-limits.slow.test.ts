@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import { lowerFlowLimits } from "../../support/lower-flow-limits.js";
-import { FlowStage } from "./flow-stage.js";
-import { GROUP, numbers } from "./scenario.js";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import { lowerFlowLimits } from "../../support/lower-flow-limits.ts";
+import { FlowStage } from "./flow-stage.ts";
+import { GROUP, numbers } from "./scenario.ts";
 
 test("the results of finished flows make room for those of running ones", (t) =>
   FlowStage.run(async (stage, { queue }) => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { Flow, FlowResult, Job, Topic, WorkOptions } from "../../../src/client/index.js";
-import { GROUP, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import type { Flow, FlowResult, Job, Topic, WorkOptions } from "../../../src/client/index.ts";
+import { GROUP, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 /**
  * Parents in the topic of the scenario, and their children in the topic `parts`. A child returns ten times its value.

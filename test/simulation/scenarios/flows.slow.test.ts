@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { FlowDescription } from "../../../src/client/index.js";
-import { findState } from "../../../src/core/broker/partition/partition-state.js";
-import { FlowState } from "../../../src/core/broker/queues/flows/flow-state.js";
-import { FlowStage } from "./flow-stage.js";
-import { GROUP, MINUTE_MS, numbers, SECOND_MS } from "./scenario.js";
+import type { FlowDescription } from "../../../src/client/index.ts";
+import { findState } from "../../../src/core/broker/partition/partition-state.ts";
+import { FlowState } from "../../../src/core/broker/queues/flows/flow-state.ts";
+import { FlowStage } from "./flow-stage.ts";
+import { GROUP, MINUTE_MS, numbers, SECOND_MS } from "./scenario.ts";
 
 const statesOf = (job: FlowDescription | undefined): unknown[] => [job?.state, ...(job?.children ?? []).map(statesOf)];
 

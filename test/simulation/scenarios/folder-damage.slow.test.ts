@@ -1,11 +1,11 @@
 /** `TEST_DAMAGE_SEEDS=1..500` searches further. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { DiskImage } from "../../../src/testing/disk/disk-image.js";
-import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { DiskCopy } from "../disk/sim-disk.js";
-import { RollbackStage, TOPICS } from "./rollback-stage.js";
-import { numbers, SECOND_MS } from "./scenario.js";
+import type { DiskImage } from "../../../src/testing/disk/disk-image.ts";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
+import type { DiskCopy } from "../disk/sim-disk.ts";
+import { RollbackStage, TOPICS } from "./rollback-stage.ts";
+import { numbers, SECOND_MS } from "./scenario.ts";
 
 const [FIRST_SEED = 1, LAST_SEED = FIRST_SEED] = (process.env["TEST_DAMAGE_SEEDS"] ?? "1..16").split("..").map(Number);
 const DAMAGES = ["delete", "cut", "put back"] as const;

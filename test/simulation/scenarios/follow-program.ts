@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { Machine } from "../../../src/testing/kernel/machine.js";
-import { openServerStream } from "../../../src/wire/call.js";
-import type { FollowRequest } from "../../../src/wire/generated/messages.js";
-import type { FollowResponse } from "../../../src/wire/messages/follow-response.js";
-import type { Init } from "../../../src/wire/messages/messages.js";
-import { fetchService } from "../../../src/wire/services.js";
-import { fromGrpcError } from "../../../src/wire/status.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import type { Scenario } from "./scenario.js";
+import { Machine } from "../../../src/testing/kernel/machine.ts";
+import { openServerStream } from "../../../src/wire/call.ts";
+import type { FollowRequest } from "../../../src/wire/generated/messages.ts";
+import type { FollowResponse } from "../../../src/wire/messages/follow-response.ts";
+import type { Init } from "../../../src/wire/messages/messages.ts";
+import { fetchService } from "../../../src/wire/services.ts";
+import { fromGrpcError } from "../../../src/wire/status.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import type { Scenario } from "./scenario.ts";
 
 const RETRY_MS = 200;
 

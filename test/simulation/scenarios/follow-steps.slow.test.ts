@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { atEveryStep, STEP_FAULTS } from "./every-step.js";
-import { FollowProgram } from "./follow-program.js";
-import { numbers, SECOND_MS } from "./scenario.js";
+import { atEveryStep, STEP_FAULTS } from "./every-step.ts";
+import { FollowProgram } from "./follow-program.ts";
+import { numbers, SECOND_MS } from "./scenario.ts";
 
 const RECORDS = 4;
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { callUnary } from "../../../src/wire/call.js";
-import { produceService, transactionService } from "../../../src/wire/services.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { FollowProgram } from "./follow-program.js";
-import { MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { callUnary } from "../../../src/wire/call.ts";
+import { produceService, transactionService } from "../../../src/wire/services.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { FollowProgram } from "./follow-program.ts";
+import { MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const FROM_EARLIEST = { start: { position: "named", named: 1 } } as const;
 

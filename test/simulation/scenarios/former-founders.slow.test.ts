@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { Scenario, SECOND_MS } from "./scenario.js";
+import { METADATA_REPLICA_SET } from "../../../src/base/ids.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { Scenario, SECOND_MS } from "./scenario.ts";
 
 const isCurrent = ({ replicas }: SimBroker): boolean => replicas?.get(METADATA_REPLICA_SET)?.current === true;
 

@@ -1,13 +1,13 @@
 /** A broker whose disk cannot store the metadata misses new partitions, and so would its clients. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { callUnary } from "../../../src/wire/call.js";
-import { queueService } from "../../../src/wire/services.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { ConsumeProgram } from "./consume-program.js";
-import { FollowProgram } from "./follow-program.js";
-import { GROUP, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
-import { StreamWorker } from "./stream-worker.js";
+import { callUnary } from "../../../src/wire/call.ts";
+import { queueService } from "../../../src/wire/services.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { ConsumeProgram } from "./consume-program.ts";
+import { FollowProgram } from "./follow-program.ts";
+import { GROUP, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
+import { StreamWorker } from "./stream-worker.ts";
 
 const FOR_EVER_MS = 3_600_000;
 const FAULTS = {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { GROUP, Scenario, SECOND_MS } from "./scenario.js";
+import { GROUP, Scenario, SECOND_MS } from "./scenario.ts";
 
 test("an instance that has lost its partitions while it could not reach the coordinator does not fence its replacement", () =>
   Scenario.run(async (scenario, { quire, topic }) => {

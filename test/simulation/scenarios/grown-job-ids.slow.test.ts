@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { partitionOfKey } from "../../../src/base/algorithms/murmur2.js";
-import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
-import { IdMode, NO_JOB_OPTIONS } from "../../../src/base/queues/job-options.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import type { Topic, WorkOptions } from "../../../src/client/index.js";
-import type { Replica } from "../../../src/core/replica/replica-ports.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { produceService, transactionService } from "../../../src/wire/services.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { DAY_MS, GROUP, hang, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";
-import { follower, openSend, reasonOf, recordOf } from "./send-client.js";
+import { partitionOfKey } from "../../../src/base/algorithms/murmur2.ts";
+import { METADATA_REPLICA_SET } from "../../../src/base/ids.ts";
+import { IdMode, NO_JOB_OPTIONS } from "../../../src/base/queues/job-options.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import type { Topic, WorkOptions } from "../../../src/client/index.ts";
+import type { Replica } from "../../../src/core/replica/replica-ports.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import { produceService, transactionService } from "../../../src/wire/services.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { DAY_MS, GROUP, hang, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.ts";
+import { follower, openSend, reasonOf, recordOf } from "./send-client.ts";
 
 /** These ids move from partition 0 to 1, and then to 3. */
 const [A, B, C, D] = numbers(100)

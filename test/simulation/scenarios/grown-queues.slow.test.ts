@@ -1,14 +1,14 @@
 /** Ordered queue groups in topics that grow. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { partitionOfKey } from "../../../src/base/algorithms/murmur2.js";
-import type { WorkOptions } from "../../../src/client/index.js";
-import { queueWaitNotes } from "../../../src/console/web/model/queues.js";
-import { FencedOrder } from "../../../src/core/broker/queues/order/fenced-order.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { produceService, transactionService } from "../../../src/wire/services.js";
-import { grow } from "../../support/growth.js";
-import { DAY_MS, GROUP, MINUTE_MS, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import { partitionOfKey } from "../../../src/base/algorithms/murmur2.ts";
+import type { WorkOptions } from "../../../src/client/index.ts";
+import { queueWaitNotes } from "../../../src/console/web/model/queues.ts";
+import { FencedOrder } from "../../../src/core/broker/queues/order/fenced-order.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import { produceService, transactionService } from "../../../src/wire/services.ts";
+import { grow } from "../../support/growth.ts";
+import { DAY_MS, GROUP, MINUTE_MS, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 /** Returns keys that a topic with `partitions` puts into `partition`. */
 const keysOf = (partition: number, partitions: number): string[] =>

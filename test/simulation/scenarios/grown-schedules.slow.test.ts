@@ -1,10 +1,10 @@
 /** Schedules in topics that grow. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { partitionOfKey } from "../../../src/base/algorithms/murmur2.js";
-import type { ScheduleOptions, Topic } from "../../../src/client/index.js";
-import { grow, holdGrowth } from "../../support/growth.js";
-import { GROUP, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { partitionOfKey } from "../../../src/base/algorithms/murmur2.ts";
+import type { ScheduleOptions, Topic } from "../../../src/client/index.ts";
+import { grow, holdGrowth } from "../../support/growth.ts";
+import { GROUP, numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const keyIn = (partition: number): string =>
   numbers(100)

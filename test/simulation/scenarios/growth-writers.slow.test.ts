@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { partitionOfKey } from "../../../src/base/algorithms/murmur2.js";
-import type { Topic } from "../../../src/client/index.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { produceService, queueService, transactionService } from "../../../src/wire/services.js";
-import { grow, holdGrowth } from "../../support/growth.js";
-import { GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
-import { follower, openSend, reasonOf, recordOf } from "./send-client.js";
+import { partitionOfKey } from "../../../src/base/algorithms/murmur2.ts";
+import type { Topic } from "../../../src/client/index.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import { produceService, queueService, transactionService } from "../../../src/wire/services.ts";
+import { grow, holdGrowth } from "../../support/growth.ts";
+import { GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
+import { follower, openSend, reasonOf, recordOf } from "./send-client.ts";
 
 const KEYS = 12;
 const PERIOD_MS = 10;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId } from "../../../src/base/ids.js";
-import { grow } from "../../support/growth.js";
-import { KeyLedger, type Stored } from "../checkers/ledger/key-ledger.js";
-import { atEveryStep, type StepFault } from "./every-step.js";
-import { numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { nodeId } from "../../../src/base/ids.ts";
+import { grow } from "../../support/growth.ts";
+import { KeyLedger, type Stored } from "../checkers/ledger/key-ledger.ts";
+import { atEveryStep, type StepFault } from "./every-step.ts";
+import { numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const ACTIONS = process.env["TEST_THOROUGH"] === "1" ? (["kill", "cut off"] as const) : (["kill"] as const);
 const FAULTS = ACTIONS.flatMap((action): StepFault[] => [

@@ -1,15 +1,15 @@
 /** Requests that meet a disk in the moment in which it begins to hang, before any broker knows of that. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { offset } from "../../../src/base/ids.js";
-import { MIB } from "../../../src/base/limits.js";
-import type { Topic } from "../../../src/client/index.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { fetchService } from "../../../src/wire/services.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { RackStage, rackOf } from "./rack-stage.js";
-import { assertBetween, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { offset } from "../../../src/base/ids.ts";
+import { MIB } from "../../../src/base/limits.ts";
+import type { Topic } from "../../../src/client/index.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import { fetchService } from "../../../src/wire/services.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { RackStage, rackOf } from "./rack-stage.ts";
+import { assertBetween, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const MOVES_ON_MS = 2 * SECOND_MS;
 const AT = { topic: "jobs", partition: 0 };

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { MIB } from "../../../src/base/limits.js";
-import type { Quire, Topic } from "../../../src/client/index.js";
-import { PartitionProducer } from "../../../src/client/produce/partition-producer.js";
-import { WRITER_IDLE_MS, WRITERS_PER_RELEASE } from "../../../src/client/produce/topic-writers.js";
-import { MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { MIB } from "../../../src/base/limits.ts";
+import type { Quire, Topic } from "../../../src/client/index.ts";
+import { PartitionProducer } from "../../../src/client/produce/partition-producer.ts";
+import { WRITER_IDLE_MS, WRITERS_PER_RELEASE } from "../../../src/client/produce/topic-writers.ts";
+import { MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 let others = 0;
 

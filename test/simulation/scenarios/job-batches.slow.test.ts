@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { GROUP, hang, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { GROUP, hang, numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const ascending = (a: number, b: number): number => a - b;
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { GROUP, Scenario } from "./scenario.js";
+import { GROUP, Scenario } from "./scenario.ts";
 
 test("the events of a job are in order although each attempt is so short that its lease and its result share an entry", () =>
   Scenario.run(async (_, { topic }) => {

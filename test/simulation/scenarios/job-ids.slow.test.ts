@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { NO_JOB_OPTIONS } from "../../../src/base/queues/job-options.js";
-import type { Queue, Topic, Transaction, WorkOptions } from "../../../src/client/index.js";
-import { Participant } from "../../../src/core/broker/transactions/participant/participant.js";
-import { assertBetween, DAY_MS, GROUP, hang, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import { NO_JOB_OPTIONS } from "../../../src/base/queues/job-options.ts";
+import type { Queue, Topic, Transaction, WorkOptions } from "../../../src/client/index.ts";
+import { Participant } from "../../../src/core/broker/transactions/participant/participant.ts";
+import { assertBetween, DAY_MS, GROUP, hang, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 const UNIQUE = { jobId: "a", unique: true };
 const REPLACE = { jobId: "a", replace: true };

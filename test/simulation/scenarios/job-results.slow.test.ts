@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterWithTopic } from "../../testing/support.js";
-import { GROUP, hang, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { clusterWithTopic } from "../../testing/support.ts";
+import { GROUP, hang, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const keepFinished = { ms: 10 * MINUTE_MS };
 

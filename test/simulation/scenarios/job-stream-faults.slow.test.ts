@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseJobToken } from "../../../src/api/queues/job-token.js";
-import { termOfLease } from "../../../src/core/broker/queues/state/lease-id.js";
-import { atEveryStep, STEP_FAULTS, type StepFault, type StepRun } from "./every-step.js";
-import { GROUP, numbers } from "./scenario.js";
-import { StreamWorker } from "./stream-worker.js";
+import { parseJobToken } from "../../../src/api/queues/job-token.ts";
+import { termOfLease } from "../../../src/core/broker/queues/state/lease-id.ts";
+import { atEveryStep, STEP_FAULTS, type StepFault, type StepRun } from "./every-step.ts";
+import { GROUP, numbers } from "./scenario.ts";
+import { StreamWorker } from "./stream-worker.ts";
 
 const JOBS = 18;
 const KEYS = 6;

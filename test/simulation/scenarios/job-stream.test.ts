@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { OUTCOMES } from "../../../src/wire/messages/queue-messages.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { assertBetween, GROUP, hang, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
-import { StreamWorker } from "./stream-worker.js";
+import { OUTCOMES } from "../../../src/wire/messages/queue-messages.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { assertBetween, GROUP, hang, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
+import { StreamWorker } from "./stream-worker.ts";
 
 const THREE = { partitions: 3 };
 

@@ -1,9 +1,9 @@
 /** Kafka clients on the simulated network. `TEST_THOROUGH=1` tries more seeds. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Machine } from "../../../src/testing/kernel/machine.js";
-import { KafkaWorkload } from "../../support/kafka-workload.js";
-import { numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { Machine } from "../../../src/testing/kernel/machine.ts";
+import { KafkaWorkload } from "../../support/kafka-workload.ts";
+import { numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const SEEDS = numbers(process.env["TEST_THOROUGH"] === "1" ? 20 : 1).map((at) => at + 1);
 const CLIENT = "kafka-client";

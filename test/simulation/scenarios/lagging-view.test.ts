@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
-import { callUnary, openBidi, openServerStream } from "../../../src/wire/call.js";
-import { adminService, queueService, transactionService } from "../../../src/wire/services.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { assertBetween, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import { callUnary, openBidi, openServerStream } from "../../../src/wire/call.ts";
+import { adminService, queueService, transactionService } from "../../../src/wire/services.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { assertBetween, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 /** Too short for a broker to suspect the controller, and long enough for many requests to other brokers. */
 const LAG_MS = 100;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MIB } from "../../../src/base/limits.js";
-import { bytes, type ReadOptions, type Topic } from "../../../src/client/index.js";
-import { digest, LARGE_BYTES, LARGE_TOPIC, largeValue } from "../../support/large-values.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { assertBetween, GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
-import { follower, openSend, reasonOf } from "./send-client.js";
+import { MIB } from "../../../src/base/limits.ts";
+import { bytes, type ReadOptions, type Topic } from "../../../src/client/index.ts";
+import { digest, LARGE_BYTES, LARGE_TOPIC, largeValue } from "../../support/large-values.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { assertBetween, GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
+import { follower, openSend, reasonOf } from "./send-client.ts";
 
 const BYTES_PER_MS = 2_000;
 const TRANSFER_MS = LARGE_BYTES / BYTES_PER_MS;

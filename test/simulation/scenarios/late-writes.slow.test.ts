@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Topic } from "../../../src/client/index.js";
-import { append } from "../../../src/server/routing/append.js";
-import { encodeRecords } from "../../../src/server/routing/encode-batch.js";
-import { ownSessionCall } from "../../../src/server/routing/streams/own-session-call.js";
-import { write } from "../../../src/server/routing/streams/write.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { cutOff } from "./cut-off.js";
-import { Scenario, SECOND_MS } from "./scenario.js";
+import type { Topic } from "../../../src/client/index.ts";
+import { append } from "../../../src/server/routing/append.ts";
+import { encodeRecords } from "../../../src/server/routing/encode-batch.ts";
+import { ownSessionCall } from "../../../src/server/routing/streams/own-session-call.ts";
+import { write } from "../../../src/server/routing/streams/write.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { cutOff } from "./cut-off.ts";
+import { Scenario, SECOND_MS } from "./scenario.ts";
 
 const call = ownSessionCall();
 

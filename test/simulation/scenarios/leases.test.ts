@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { silentLogger } from "../../../src/base/ports.js";
-import { assertBetween, GROUP, hang, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { assertBetween, GROUP, hang, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 test("a killed worker keeps its job until its lease ends, and the attempt counts", () =>
   Scenario.run(async (scenario, { topic, queue }) => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { queueLimits } from "../../../src/base/limits.js";
-import { assertBetween, GROUP, hang, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { queueLimits } from "../../../src/base/limits.ts";
+import { assertBetween, GROUP, hang, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 /** Lowers limits for one test, because reaching the real ones takes minutes. */
 function lower(context: TestContext, limits: Partial<Record<keyof typeof queueLimits, number>>): void {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KafkaCluster } from "../../../src/protocols/kafka/tools/wire-client/kafka-cluster.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { cutOff } from "./cut-off.js";
-import { numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { KafkaCluster } from "../../../src/protocols/kafka/tools/wire-client/kafka-cluster.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { cutOff } from "./cut-off.ts";
+import { numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const leads = ({ replicas }: SimBroker): number => [...(replicas?.all() ?? [])].filter(({ serving }) => serving).length;
 const viewOf = ({ routing }: SimBroker) => routing?.view ?? assert.fail("the broker runs");

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
-import { Scenario } from "./scenario.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { METADATA_REPLICA_SET } from "../../../src/base/ids.ts";
+import { Scenario } from "./scenario.ts";
 
 test("the view of a running broker keeps its topics when the log of the metadata turns out to be damaged", () =>
   Scenario.run(async (scenario, { topic }) => {

@@ -1,7 +1,7 @@
 /** A large cluster. `BROKERS=100` tries the size that docs/reference/limits.md names, in half a minute. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const BROKERS = Number(process.env["BROKERS"] ?? 25);
 const PARTITIONS = 200;

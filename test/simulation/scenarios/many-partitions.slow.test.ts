@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isComplete } from "../../../src/cli/status/incomplete-replicas.js";
-import { Scenario, SECOND_MS } from "./scenario.js";
+import { isComplete } from "../../../src/cli/status/incomplete-replicas.ts";
+import { Scenario, SECOND_MS } from "./scenario.ts";
 
 const IDLE_PARTITIONS = 210;
 

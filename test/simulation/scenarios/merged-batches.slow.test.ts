@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { MIB } from "../../../src/base/limits.js";
-import { IdMode } from "../../../src/base/queues/job-options.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import type { ProduceResult } from "../../../src/core/broker/data-plane-port.js";
-import { activeProducers } from "../../../src/core/broker/transactions/participant/active-producers.js";
-import { batchOf, headerOf } from "../../support/batches.js";
-import { atLeader } from "./merged-batches.js";
-import { GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
-import { openSend, readValues, recordOf } from "./send-client.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { MIB } from "../../../src/base/limits.ts";
+import { IdMode } from "../../../src/base/queues/job-options.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import type { ProduceResult } from "../../../src/core/broker/data-plane-port.ts";
+import { activeProducers } from "../../../src/core/broker/transactions/participant/active-producers.ts";
+import { batchOf, headerOf } from "../../support/batches.ts";
+import { atLeader } from "./merged-batches.ts";
+import { GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
+import { openSend, readValues, recordOf } from "./send-client.ts";
 
 const outcomeOf = ({ baseOffset, duplicates = [] }: ProduceResult): string =>
   [baseOffset, ...duplicates.map(({ originalOffset }) => originalOffset)].join(" repeats ");

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { logIndex } from "../../../src/base/ids.js";
-import { MIB } from "../../../src/base/limits.js";
-import { type JobOptions, NO_JOB_OPTIONS } from "../../../src/base/queues/job-options.js";
-import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import type { ProduceResult } from "../../../src/core/broker/data-plane-port.js";
-import { partsOf } from "../../../src/core/broker/formats/merged-index.js";
-import { offerKafkaBatch } from "../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
-import { BASE_TIMESTAMP_MS, batchOf } from "../../support/batches.js";
-import { kafkaBatch, kafkaRecord } from "../../support/kafka-records.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { numbers, type Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import { logIndex } from "../../../src/base/ids.ts";
+import { MIB } from "../../../src/base/limits.ts";
+import { type JobOptions, NO_JOB_OPTIONS } from "../../../src/base/queues/job-options.ts";
+import { EntryKind } from "../../../src/base/records/entry-kind.ts";
+import type { ProduceResult } from "../../../src/core/broker/data-plane-port.ts";
+import { partsOf } from "../../../src/core/broker/formats/merged-index.ts";
+import { offerKafkaBatch } from "../../../src/protocols/kafka/listener/records/offer-kafka-batch.ts";
+import { BASE_TIMESTAMP_MS, batchOf } from "../../support/batches.ts";
+import { kafkaBatch, kafkaRecord } from "../../support/kafka-records.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { numbers, type Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 /** A queue of a protocol, which has a topic of its own. */
 interface Queue {

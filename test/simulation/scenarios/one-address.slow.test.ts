@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Metadata } from "@grpc/grpc-js";
-import type { ConnectOptions } from "../../../src/client/index.js";
-import { callUnary, openBidi } from "../../../src/wire/call.js";
-import { clientChannelOptions } from "../../../src/wire/channel-options.js";
-import { DESTINATION_KEY } from "../../../src/wire/forwarding.js";
-import { fetchService, produceService, transactionService } from "../../../src/wire/services.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { atEveryStep, STEP_FAULTS } from "./every-step.js";
-import { assertBetween, GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
-import { readAll } from "./transaction-support.js";
+import type { ConnectOptions } from "../../../src/client/index.ts";
+import { callUnary, openBidi } from "../../../src/wire/call.ts";
+import { clientChannelOptions } from "../../../src/wire/channel-options.ts";
+import { DESTINATION_KEY } from "../../../src/wire/forwarding.ts";
+import { fetchService, produceService, transactionService } from "../../../src/wire/services.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { atEveryStep, STEP_FAULTS } from "./every-step.ts";
+import { assertBetween, GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
+import { readAll } from "./transaction-support.ts";
 
 const nameOf = ({ machine }: SimBroker): string => machine.name;
 const sorted = (values: readonly number[]): number[] => [...values].sort((a, b) => a - b);

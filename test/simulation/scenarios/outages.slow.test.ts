@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { QuireError } from "../../../src/base/errors.js";
-import { MetadataCache } from "../../../src/client/connection/metadata-cache.js";
-import { Endpoint } from "../../../src/testing/network/endpoint.js";
-import { clusterService } from "../../../src/wire/services.js";
-import { healthService } from "../../../src/wire/standard-services.js";
-import { cutOff } from "./cut-off.js";
-import { assertBetween, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import type { QuireError } from "../../../src/base/errors.ts";
+import { MetadataCache } from "../../../src/client/connection/metadata-cache.ts";
+import { Endpoint } from "../../../src/testing/network/endpoint.ts";
+import { clusterService } from "../../../src/wire/services.ts";
+import { healthService } from "../../../src/wire/standard-services.ts";
+import { cutOff } from "./cut-off.ts";
+import { assertBetween, numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 test("a client asks at a steady, low rate during an outage, although many partitions wait", (context) =>
   Scenario.run(

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB, limits } from "../../../src/base/limits.js";
-import type { Routing } from "../../../src/server/routing/routing.js";
-import { ownSessionCall } from "../../../src/server/routing/streams/own-session-call.js";
-import { write } from "../../../src/server/routing/streams/write.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { KIB, limits } from "../../../src/base/limits.ts";
+import type { Routing } from "../../../src/server/routing/routing.ts";
+import { ownSessionCall } from "../../../src/server/routing/streams/own-session-call.ts";
+import { write } from "../../../src/server/routing/streams/write.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const PARTITIONS = 360;
 /** The slow broker can write 500 entries in a second. One entry for each of its partitions takes 240 ms. */

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
-import type { CreateTopicOptions, Topic } from "../../../src/client/index.js";
-import { storedEntriesOf } from "../checkers/stored-files.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { assertBetween, GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
-import { newBackups } from "./tier-backups.js";
+import { METADATA_REPLICA_SET } from "../../../src/base/ids.ts";
+import type { CreateTopicOptions, Topic } from "../../../src/client/index.ts";
+import { storedEntriesOf } from "../checkers/stored-files.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { assertBetween, GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
+import { newBackups } from "./tier-backups.ts";
 
 const MINUTE_MS = 60 * SECOND_MS;
 const FLAGS = { "parking-open-replicas-max": "0", "parking-idle-ms": "1000" };

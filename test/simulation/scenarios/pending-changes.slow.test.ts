@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { pendingChanges, pendingInList } from "../../../src/cli/status/pending-changes.js";
-import type { TopicDescription } from "../../../src/client/index.js";
-import { numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import { pendingChanges, pendingInList } from "../../../src/cli/status/pending-changes.ts";
+import type { TopicDescription } from "../../../src/client/index.ts";
+import { numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 const pendingAfter = ({ quire, process }: ScenarioClient, changed: TopicDescription, firstNew = changed.partitions) =>
   pendingChanges(quire, changed, { quorums: true, firstNew }, process.clock);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MINUTE_MS, Scenario } from "./scenario.js";
+import { MINUTE_MS, Scenario } from "./scenario.ts";
 
 // Simulated brokers have a `producers.expireMs` of ten minutes.
 test("a producer that keeps writing is fenced by its successor, and one whose name has expired is not", () =>

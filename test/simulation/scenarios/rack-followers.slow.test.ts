@@ -1,17 +1,17 @@
 /** Reads from a follower, together with changes of the cluster and with other features. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId, offset } from "../../../src/base/ids.js";
-import type { ReadOptions, Topic } from "../../../src/client/index.js";
-import { ReadMetrics } from "../../../src/core/broker/read/read-metrics.js";
-import { brokerConfigs } from "../../../src/testing/broker-configs.js";
-import { MemoryCluster } from "../../../src/testing/memory-cluster.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { fetchService, produceService, transactionService } from "../../../src/wire/services.js";
-import { leaderOf } from "../../testing/support.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { followerBytes, RackStage, rackOf } from "./rack-stage.js";
-import { assertBetween, MINUTE_MS, numbers, SECOND_MS } from "./scenario.js";
+import { nodeId, offset } from "../../../src/base/ids.ts";
+import type { ReadOptions, Topic } from "../../../src/client/index.ts";
+import { ReadMetrics } from "../../../src/core/broker/read/read-metrics.ts";
+import { brokerConfigs } from "../../../src/testing/broker-configs.ts";
+import { MemoryCluster } from "../../../src/testing/memory-cluster.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import { fetchService, produceService, transactionService } from "../../../src/wire/services.ts";
+import { leaderOf } from "../../testing/support.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { followerBytes, RackStage, rackOf } from "./rack-stage.ts";
+import { assertBetween, MINUTE_MS, numbers, SECOND_MS } from "./scenario.ts";
 
 const AT = { topic: "jobs", partition: 0 };
 

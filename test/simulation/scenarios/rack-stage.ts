@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import type { ConnectOptions, CreateTopicOptions, ReadOptions } from "../../../src/client/index.js";
-import type { Message } from "../../../src/core/consensus/types.js";
-import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { cutOff } from "./cut-off.js";
-import { FollowProgram } from "./follow-program.js";
-import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import type { ConnectOptions, CreateTopicOptions, ReadOptions } from "../../../src/client/index.ts";
+import type { Message } from "../../../src/core/consensus/types.ts";
+import type { LocalReplica } from "../../../src/core/replica/replica.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { cutOff } from "./cut-off.ts";
+import { FollowProgram } from "./follow-program.ts";
+import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 export const rackOf = ({ nodeId }: SimBroker): string => `rack-${nodeId % 3}`;
 

@@ -1,17 +1,17 @@
 /** Reads from the follower in the client's rack. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { nodeId, offset, term } from "../../../src/base/ids.js";
-import { ErrorCode } from "../../../src/protocols/kafka/protocol/error-codes.js";
-import { FetchClient } from "../../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
-import { KafkaCluster } from "../../../src/protocols/kafka/tools/wire-client/kafka-cluster.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { fetchService } from "../../../src/wire/services.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { cutOff } from "./cut-off.js";
-import { followerBytes, RackStage, rackOf } from "./rack-stage.js";
-import { assertBetween, GROUP, SECOND_MS } from "./scenario.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { nodeId, offset, term } from "../../../src/base/ids.ts";
+import { ErrorCode } from "../../../src/protocols/kafka/protocol/error-codes.ts";
+import { FetchClient } from "../../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
+import { KafkaCluster } from "../../../src/protocols/kafka/tools/wire-client/kafka-cluster.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import { fetchService } from "../../../src/wire/services.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { cutOff } from "./cut-off.ts";
+import { followerBytes, RackStage, rackOf } from "./rack-stage.ts";
+import { assertBetween, GROUP, SECOND_MS } from "./scenario.ts";
 
 const AT = { topic: "jobs", partition: 0 };
 const REFUSED = { reason: /^(NOT_LEADER|LEADER_UNKNOWN)$/ };

@@ -1,10 +1,10 @@
 /** A client's own read is the first to find the damage of a log. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { deferred } from "../../../src/base/waiting.js";
-import type { Topic } from "../../../src/client/index.js";
-import { fill, RECORDS, rot } from "./rot.js";
-import { numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import { deferred } from "../../../src/base/waiting.ts";
+import type { Topic } from "../../../src/client/index.ts";
+import { fill, RECORDS, rot } from "./rot.ts";
+import { numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 async function offsetsFrom(topic: Topic<number>, from: "earliest" | Date): Promise<number[]> {
   const offsets: number[] = [];

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { NodeId } from "../../../src/base/ids.js";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import type { CreateTopicOptions } from "../../../src/client/index.js";
-import { newestMetadata } from "../run/operations/unfinished-operations.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { cutOff } from "./cut-off.js";
-import { assertBetween, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import type { NodeId } from "../../../src/base/ids.ts";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import type { CreateTopicOptions } from "../../../src/client/index.ts";
+import { newestMetadata } from "../run/operations/unfinished-operations.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { cutOff } from "./cut-off.ts";
+import { assertBetween, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 const DELAY_MS = 20 * SECOND_MS;
 const FLAGS = { "balance-rebuild-after-ms": `${DELAY_MS}`, "balance-new-brokers": "false" };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MINUTE_MS, Scenario } from "./scenario.js";
+import { MINUTE_MS, Scenario } from "./scenario.ts";
 
 test("a reader that was cut off does not continue in a new topic of the same name", () =>
   Scenario.run(async (scenario, { topic }) => {

@@ -1,9 +1,9 @@
 /** Rollbacks whose witnesses have a quorum of their own, while the restored broker reaches only another broker. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import { METADATA_REPLICA_SET } from "../../../src/base/ids.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 const name = ({ nodeId }: SimBroker) => `b${nodeId}`;
 const metadataOf = ({ replicas }: SimBroker) => replicas?.get(METADATA_REPLICA_SET);

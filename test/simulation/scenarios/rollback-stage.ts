@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { isComplete } from "../../../src/cli/status/incomplete-replicas.js";
-import type { Quire } from "../../../src/client/index.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { isComplete } from "../../../src/cli/status/incomplete-replicas.ts";
+import type { Quire } from "../../../src/client/index.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 /** One log stays in the database, and the other one has files. */
 const PADDING: Readonly<Record<string, string>> = { small: "", large: "x".repeat(3_000) };

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isHealthy } from "../../../src/cli/status/critical-problems.js";
-import type { DiskCopy } from "../disk/sim-disk.js";
-import { FollowProgram } from "./follow-program.js";
-import { RollbackStage, TOPICS } from "./rollback-stage.js";
-import { numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { isHealthy } from "../../../src/cli/status/critical-problems.ts";
+import type { DiskCopy } from "../disk/sim-disk.ts";
+import { FollowProgram } from "./follow-program.ts";
+import { RollbackStage, TOPICS } from "./rollback-stage.ts";
+import { numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 /** Takes a snapshot of the victim while a broker is away. Only the victim and the witness get records 10 to 19. */
 async function writeAfterSnapshot(stage: RollbackStage): Promise<DiskCopy> {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isComplete } from "../../../src/cli/status/incomplete-replicas.js";
-import { numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { isComplete } from "../../../src/cli/status/incomplete-replicas.ts";
+import { numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const PARTITIONS = 3;
 const PERIOD_MS = 50;

@@ -1,11 +1,11 @@
 /** Damages the stored records of a scenario's only partition. */
 import assert from "node:assert/strict";
-import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
-import { KIB } from "../../../src/base/limits.js";
-import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import { storedEntriesOf } from "../checkers/stored-files.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { numbers, type ScenarioClient } from "./scenario.js";
+import { METADATA_REPLICA_SET } from "../../../src/base/ids.ts";
+import { KIB } from "../../../src/base/limits.ts";
+import type { LocalReplica } from "../../../src/core/replica/replica.ts";
+import { storedEntriesOf } from "../checkers/stored-files.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { numbers, type ScenarioClient } from "./scenario.ts";
 
 export const RECORDS = 12;
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { limits } from "../../../src/base/limits.js";
-import { PacedRounds } from "../../../src/core/broker/merge/paced-rounds.js";
-import { PeerLink } from "../../../src/core/links/peer-link.js";
-import { Journal } from "../../../src/core/storage/journal/journal.js";
-import { offerKafkaBatch } from "../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
-import { BASE_TIMESTAMP_MS, batchOf } from "../../support/batches.js";
-import { kafkaBatch, kafkaRecord } from "../../support/kafka-records.js";
-import { numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { limits } from "../../../src/base/limits.ts";
+import { PacedRounds } from "../../../src/core/broker/merge/paced-rounds.ts";
+import { PeerLink } from "../../../src/core/links/peer-link.ts";
+import { Journal } from "../../../src/core/storage/journal/journal.ts";
+import { offerKafkaBatch } from "../../../src/protocols/kafka/listener/records/offer-kafka-batch.ts";
+import { BASE_TIMESTAMP_MS, batchOf } from "../../support/batches.ts";
+import { kafkaBatch, kafkaRecord } from "../../support/kafka-records.ts";
+import { numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const batchFrom = (producerId: number) =>
   producerId % 2 === 0

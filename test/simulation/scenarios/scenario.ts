@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
-import { QuireError } from "../../../src/base/errors.js";
-import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
-import { MIB } from "../../../src/base/limits.js";
-import { connectWith } from "../../../src/client/connect.js";
-import { startLocalMemberHost } from "../../../src/client/consume/local-member-host.js";
-import type { ConnectOptions, CreateTopicOptions, Queue, Quire, Topic } from "../../../src/client/index.js";
-import { Isolation } from "../../../src/client/queue/isolation.js";
-import { EPOCH_MS, Machine } from "../../../src/testing/kernel/machine.js";
-import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
-import { SimNetwork } from "../../../src/testing/network/sim-network.js";
-import { World } from "../kernel/world.js";
-import { SimBroker, type SimBrokerOptions } from "../run/sim-broker.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { METADATA_REPLICA_SET } from "../../../src/base/ids.ts";
+import { MIB } from "../../../src/base/limits.ts";
+import { connectWith } from "../../../src/client/connect.ts";
+import { startLocalMemberHost } from "../../../src/client/consume/local-member-host.ts";
+import type { ConnectOptions, CreateTopicOptions, Queue, Quire, Topic } from "../../../src/client/index.ts";
+import { Isolation } from "../../../src/client/queue/isolation.ts";
+import { EPOCH_MS, Machine } from "../../../src/testing/kernel/machine.ts";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.ts";
+import { SimNetwork } from "../../../src/testing/network/sim-network.ts";
+import { World } from "../kernel/world.ts";
+import { SimBroker, type SimBrokerOptions } from "../run/sim-broker.ts";
 
 export const SECOND_MS = 1_000;
 export const MINUTE_MS = 60_000;

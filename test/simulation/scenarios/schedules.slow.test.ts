@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ScheduleOptions, Topic } from "../../../src/client/index.js";
-import { GROUP, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import type { ScheduleOptions, Topic } from "../../../src/client/index.ts";
+import { GROUP, numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 /** Sets a schedule. The returned function lists its appended occurrences, which count from 0. */
 async function schedule(

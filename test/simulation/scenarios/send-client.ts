@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import type { QuireError } from "../../../src/base/errors.js";
-import { Machine } from "../../../src/testing/kernel/machine.js";
-import { openBidi } from "../../../src/wire/call.js";
-import type { SendRequest, SendResponse } from "../../../src/wire/generated/messages.js";
-import type { Init } from "../../../src/wire/messages/messages.js";
-import { produceService } from "../../../src/wire/services.js";
-import { fromGrpcError, fromStatus } from "../../../src/wire/status.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { atEveryStep, type EveryStepOptions, type StepRun } from "./every-step.js";
-import { numbers, type Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import type { QuireError } from "../../../src/base/errors.ts";
+import { Machine } from "../../../src/testing/kernel/machine.ts";
+import { openBidi } from "../../../src/wire/call.ts";
+import type { SendRequest, SendResponse } from "../../../src/wire/generated/messages.ts";
+import type { Init } from "../../../src/wire/messages/messages.ts";
+import { produceService } from "../../../src/wire/services.ts";
+import { fromGrpcError, fromStatus } from "../../../src/wire/status.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { atEveryStep, type EveryStepOptions, type StepRun } from "./every-step.ts";
+import { numbers, type Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 /** A Send stream of a program with generated stubs, on a machine of its own. */
 export function openSend(scenario: Scenario, broker: SimBroker) {

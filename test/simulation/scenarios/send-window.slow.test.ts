@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { partitionOfKey } from "../../../src/base/algorithms/murmur2.js";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import { type ConnectOptions, type Topic, text } from "../../../src/client/index.js";
-import { numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { partitionOfKey } from "../../../src/base/algorithms/murmur2.ts";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import { type ConnectOptions, type Topic, text } from "../../../src/client/index.ts";
+import { numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const VALUE = "v".repeat(KIB);
 /** The rate of the link to each broker. A full send buffer takes more than a second to pass the three links. */

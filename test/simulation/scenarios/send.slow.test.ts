@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { writeLimits } from "../../../src/base/limits.js";
-import { STEP_FAULTS } from "./every-step.js";
-import { numbers, Scenario, SECOND_MS } from "./scenario.js";
-import { follower, openSend, readValues, reasonOf, recordOf, sendAtEveryStep } from "./send-client.js";
+import { writeLimits } from "../../../src/base/limits.ts";
+import { STEP_FAULTS } from "./every-step.ts";
+import { numbers, Scenario, SECOND_MS } from "./scenario.ts";
+import { follower, openSend, readValues, reasonOf, recordOf, sendAtEveryStep } from "./send-client.ts";
 
 for (const fault of STEP_FAULTS) {
   test(`Send loses, doubles and reorders nothing after "${fault.action}" of the ${fault.victim}`, () =>

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { partitionOfKey } from "../../../src/base/algorithms/murmur2.js";
-import { STEP_FAULTS } from "./every-step.js";
-import { numbers, Scenario } from "./scenario.js";
-import { follower, openSend, readValues, reasonOf, recordOf, sendAtEveryStep } from "./send-client.js";
+import { partitionOfKey } from "../../../src/base/algorithms/murmur2.ts";
+import { STEP_FAULTS } from "./every-step.ts";
+import { numbers, Scenario } from "./scenario.ts";
+import { follower, openSend, readValues, reasonOf, recordOf, sendAtEveryStep } from "./send-client.ts";
 
 for (const fault of STEP_FAULTS.filter(({ action }) => action === "kill")) {
   test(`Send loses, doubles and reorders nothing after "${fault.action}" of the ${fault.victim} at some steps`, () =>

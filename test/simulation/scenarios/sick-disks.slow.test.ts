@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import type { Topic } from "../../../src/client/index.js";
-import { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import type { Topic } from "../../../src/client/index.ts";
+import { LocalReplicaManager } from "../../../src/core/replica/replica-manager.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const PARTITIONS = 3;
 const TOPIC = { partitions: PARTITIONS };

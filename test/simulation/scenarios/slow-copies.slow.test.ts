@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Topic } from "../../../src/client/index.js";
-import { assertBetween, MINUTE_MS, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import type { Topic } from "../../../src/client/index.ts";
+import { assertBetween, MINUTE_MS, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 /** The limits that commands have without `--timeout`. */
 const COMMAND = { deliveryTimeoutMs: 10_000, clientId: "command" };

@@ -1,6 +1,6 @@
 import { test } from "node:test";
-import { silentLogger } from "../../../src/base/ports.js";
-import { GROUP, MINUTE_MS, numbers, Scenario } from "./scenario.js";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { GROUP, MINUTE_MS, numbers, Scenario } from "./scenario.ts";
 
 /** Slows the links between a machine and all brokers to 100 kB/s, with round trips of 300 ms. */
 function slowDown({ brokers, network }: Scenario, machine: string): void {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Deliverer } from "../../../src/client/outbox/deliverer.js";
-import { resolveRelayOptions } from "../../../src/client/outbox/relay-options.js";
-import type { Delivery, RelayTables } from "../../../src/client/outbox/relay-tables.js";
-import { Tickets } from "../../../src/client/outbox/tickets.js";
-import { MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";
-import { readAll } from "./transaction-support.js";
+import { Deliverer } from "../../../src/client/outbox/deliverer.ts";
+import { resolveRelayOptions } from "../../../src/client/outbox/relay-options.ts";
+import type { Delivery, RelayTables } from "../../../src/client/outbox/relay-tables.ts";
+import { Tickets } from "../../../src/client/outbox/tickets.ts";
+import { MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.ts";
+import { readAll } from "./transaction-support.ts";
 
 const RECORD_BYTES = 100_000;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { GROUP, MINUTE_MS, numbers, Scenario } from "./scenario.js";
-import { readAll } from "./transaction-support.js";
+import { GROUP, MINUTE_MS, numbers, Scenario } from "./scenario.ts";
+import { readAll } from "./transaction-support.ts";
 
 test("a transactional consumer commits output that a quota delays for longer than the usual timeout", () =>
   Scenario.run(async (scenario, { quire, topic }) => {

@@ -1,18 +1,18 @@
 import type { ClientDuplexStream } from "@grpc/grpc-js";
-import type { QuireError } from "../../../src/base/errors.js";
-import { openBidi } from "../../../src/wire/call.js";
-import { clientChannelOptions } from "../../../src/wire/channel-options.js";
+import type { QuireError } from "../../../src/base/errors.ts";
+import { openBidi } from "../../../src/wire/call.ts";
+import { clientChannelOptions } from "../../../src/wire/channel-options.ts";
 import type {
   JobMessage,
   JobResultMessage,
   StreamJobsRequest,
   StreamJobsResponse,
-} from "../../../src/wire/generated/messages.js";
-import type { Init } from "../../../src/wire/messages/messages.js";
-import { queueService } from "../../../src/wire/services.js";
-import { fromGrpcError, fromStatus } from "../../../src/wire/status.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { GROUP, type Scenario, type ScenarioClient } from "./scenario.js";
+} from "../../../src/wire/generated/messages.ts";
+import type { Init } from "../../../src/wire/messages/messages.ts";
+import { queueService } from "../../../src/wire/services.ts";
+import { fromGrpcError, fromStatus } from "../../../src/wire/status.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { GROUP, type Scenario, type ScenarioClient } from "./scenario.ts";
 
 export interface StreamWorkerOptions {
   readonly maxJobs: number;

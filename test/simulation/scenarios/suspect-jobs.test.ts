@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { callUnary } from "../../../src/wire/call.js";
-import { queueService } from "../../../src/wire/services.js";
-import { assertBetween, GROUP, hang, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import { callUnary } from "../../../src/wire/call.ts";
+import { queueService } from "../../../src/wire/services.ts";
+import { assertBetween, GROUP, hang, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
 
 const SUSPECT = -1;
 const LONG = -2;

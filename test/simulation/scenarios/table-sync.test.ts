@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Scenario } from "./scenario.js";
+import { Scenario } from "./scenario.ts";
 
 for (const role of ["controller", "follower"]) {
   test(`sync includes a new partition, although the client's broker is a ${role} that is cut off and lacks it`, () =>

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { queueLimits } from "../../../src/base/limits.js";
-import type { Job, Topic } from "../../../src/client/index.js";
-import { assertBetween, GROUP, hang, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { queueLimits } from "../../../src/base/limits.ts";
+import type { Job, Topic } from "../../../src/client/index.ts";
+import { assertBetween, GROUP, hang, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const SPREAD = { partitions: 3 };
 const HOURLY = { rate: 1, ratePeriodMs: 60 * MINUTE_MS };

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { compactedOffset } from "../../../src/core/broker/readable-range.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { backupService, produceService, transactionService } from "../../../src/wire/services.js";
-import type { MemoryTierStore } from "../../support/memory-tier-store.js";
-import { GROUP, numbers } from "./scenario.js";
-import { onTierStage, type TierStage } from "./tier-stage.js";
-import { attach, lostAfter, type Script, successor, upload, valuesOf } from "./tier-successor.js";
+import { compactedOffset } from "../../../src/core/broker/readable-range.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import { backupService, produceService, transactionService } from "../../../src/wire/services.ts";
+import type { MemoryTierStore } from "../../support/memory-tier-store.ts";
+import { GROUP, numbers } from "./scenario.ts";
+import { onTierStage, type TierStage } from "./tier-stage.ts";
+import { attach, lostAfter, type Script, successor, upload, valuesOf } from "./tier-successor.ts";
 
 async function abort({ scenario, process, topic }: TierStage): Promise<void> {
   const channel = scenario.network.portsOf(process).dial(scenario.brokers[0]?.address ?? "", {});

@@ -1,11 +1,11 @@
-import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { createBackup } from "../../../src/tools/backup/create-backup.js";
-import { Destination } from "../../../src/tools/backup/destination.js";
-import { planRestore } from "../../../src/tools/backup/restore-plan.js";
-import { pointAt } from "../../../src/tools/backup/restore-point.js";
-import { runRestore } from "../../../src/tools/backup/run-restore.js";
-import { MemoryStore } from "../../core/object-store/memory-store.js";
-import type { TierStage } from "./tier-stage.js";
+import { stateKinds } from "../../../src/installed/state-kinds.ts";
+import { createBackup } from "../../../src/tools/backup/create-backup.ts";
+import { Destination } from "../../../src/tools/backup/destination.ts";
+import { planRestore } from "../../../src/tools/backup/restore-plan.ts";
+import { pointAt } from "../../../src/tools/backup/restore-point.ts";
+import { runRestore } from "../../../src/tools/backup/run-restore.ts";
+import { MemoryStore } from "../../core/object-store/memory-store.ts";
+import type { TierStage } from "./tier-stage.ts";
 
 const { signal } = new AbortController();
 

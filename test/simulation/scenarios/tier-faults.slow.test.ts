@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { produceService, transactionService } from "../../../src/wire/services.js";
-import { numbers } from "./scenario.js";
-import { onTierStage, type TierStage } from "./tier-stage.js";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import { produceService, transactionService } from "../../../src/wire/services.ts";
+import { numbers } from "./scenario.ts";
+import { onTierStage, type TierStage } from "./tier-stage.ts";
 
 const ALL_LOCAL = { settings: { tiered: true, localRetentionMs: 0, segmentAgeMs: 1_000 } };
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { silentLogger } from "../../../src/base/ports.js";
-import { movedKey, type OwnerServices } from "../../../src/core/broker/tiers/owner/claims.js";
-import { HeldClaim } from "../../../src/core/broker/tiers/owner/held-claim.js";
-import { attachStore } from "../../../src/tools/backup/attach-store.js";
-import { numbers } from "./scenario.js";
-import { onTierStage, type TierStage } from "./tier-stage.js";
+import { silentLogger } from "../../../src/base/ports.ts";
+import { movedKey, type OwnerServices } from "../../../src/core/broker/tiers/owner/claims.ts";
+import { HeldClaim } from "../../../src/core/broker/tiers/owner/held-claim.ts";
+import { attachStore } from "../../../src/tools/backup/attach-store.ts";
+import { numbers } from "./scenario.ts";
+import { onTierStage, type TierStage } from "./tier-stage.ts";
 
 const isDisputed = ({ store }: TierStage) => store.keys().some((key) => key.startsWith("claims/2_copy_"));
 const history = ({ store }: TierStage) => store.keys().filter((key) => !key.startsWith("claims/"));

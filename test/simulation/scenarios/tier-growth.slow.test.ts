@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { grow } from "../../support/growth.js";
-import { keyOf, valuesIn } from "../../support/keyed-values.js";
-import { onTierStage } from "./tier-stage.js";
-import { attach, lostAfter, successor } from "./tier-successor.js";
+import { grow } from "../../support/growth.ts";
+import { keyOf, valuesIn } from "../../support/keyed-values.ts";
+import { onTierStage } from "./tier-stage.ts";
+import { attach, lostAfter, successor } from "./tier-successor.ts";
 
 const key = keyOf(3, 4);
 

@@ -1,5 +1,5 @@
-import { KIB } from "../../../src/base/limits.js";
-import type { TierStage } from "./tier-stage.js";
+import { KIB } from "../../../src/base/limits.ts";
+import type { TierStage } from "./tier-stage.ts";
 
 export const LARGE = "x".repeat(128 * KIB);
 

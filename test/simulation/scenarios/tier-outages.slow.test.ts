@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MIB } from "../../../src/base/limits.js";
-import { assertBetween, GROUP, MINUTE_MS, numbers } from "./scenario.js";
-import { beginOutage, LARGE } from "./tier-outage.js";
-import { onTierStage, type TierStage } from "./tier-stage.js";
+import { MIB } from "../../../src/base/limits.ts";
+import { assertBetween, GROUP, MINUTE_MS, numbers } from "./scenario.ts";
+import { beginOutage, LARGE } from "./tier-outage.ts";
+import { onTierStage, type TierStage } from "./tier-stage.ts";
 
 const sorted = (values: readonly number[]): number[] => values.toSorted((a, b) => a - b);
 const readsOf = ({ store }: TierStage): number =>

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { offset } from "../../../src/base/ids.js";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import type { ReadOptions, Topic } from "../../../src/client/index.js";
-import { abortedOffsets, compactedOffset } from "../../../src/core/broker/readable-range.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { produceService, transactionService } from "../../../src/wire/services.js";
-import { assertBetween, numbers } from "./scenario.js";
-import { onTierStage } from "./tier-stage.js";
+import { offset } from "../../../src/base/ids.ts";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import type { ReadOptions, Topic } from "../../../src/client/index.ts";
+import { abortedOffsets, compactedOffset } from "../../../src/core/broker/readable-range.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import { produceService, transactionService } from "../../../src/wire/services.ts";
+import { assertBetween, numbers } from "./scenario.ts";
+import { onTierStage } from "./tier-stage.ts";
 
 const { signal } = new AbortController();
 

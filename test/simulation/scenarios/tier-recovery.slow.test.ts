@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { silentLogger } from "../../../src/base/ports.js";
-import type { CreateTopicOptions } from "../../../src/client/index.js";
-import { compactedOffset } from "../../../src/core/broker/readable-range.js";
-import { RecoveredReplica } from "../../../src/core/broker/tiers/attach/recovered-replica.js";
-import { partitionFolder } from "../../../src/core/broker/tiers/objects/object-names.js";
-import { Pages } from "../../../src/core/broker/tiers/objects/pages.js";
-import type { TierServices } from "../../../src/core/broker/tiers/upload/tier-services.js";
-import { GROUP, numbers } from "./scenario.js";
-import { lostAfter, type Script, upload, valuesOf } from "./tier-successor.js";
+import { silentLogger } from "../../../src/base/ports.ts";
+import type { CreateTopicOptions } from "../../../src/client/index.ts";
+import { compactedOffset } from "../../../src/core/broker/readable-range.ts";
+import { RecoveredReplica } from "../../../src/core/broker/tiers/attach/recovered-replica.ts";
+import { partitionFolder } from "../../../src/core/broker/tiers/objects/object-names.ts";
+import { Pages } from "../../../src/core/broker/tiers/objects/pages.ts";
+import type { TierServices } from "../../../src/core/broker/tiers/upload/tier-services.ts";
+import { GROUP, numbers } from "./scenario.ts";
+import { lostAfter, type Script, upload, valuesOf } from "./tier-successor.ts";
 
 /**
  * Gives a log that ends after `kept` the store as it is after `lost`. Two runs with one seed write the same objects.

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { GROUP, numbers } from "./scenario.js";
-import { newBackups } from "./tier-backups.js";
-import type { TierStage } from "./tier-stage.js";
-import { attach, lostAfter, successor, upload, valuesOf } from "./tier-successor.js";
+import { GROUP, numbers } from "./scenario.ts";
+import { newBackups } from "./tier-backups.ts";
+import type { TierStage } from "./tier-stage.ts";
+import { attach, lostAfter, successor, upload, valuesOf } from "./tier-successor.ts";
 
 /** Returns the jobs that run within three seconds. Negative ones fail. */
 async function work({ topic, scenario }: TierStage, group = GROUP): Promise<number[]> {

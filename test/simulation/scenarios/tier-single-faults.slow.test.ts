@@ -1,10 +1,10 @@
 /** A store that fails in one way, while everything else works. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { compactedOffset } from "../../../src/core/broker/readable-range.js";
-import { numbers } from "./scenario.js";
-import { onTierStage, type TierStage } from "./tier-stage.js";
-import { attach, lostAfter, successor, upload, valuesOf } from "./tier-successor.js";
+import { compactedOffset } from "../../../src/core/broker/readable-range.ts";
+import { numbers } from "./scenario.ts";
+import { onTierStage, type TierStage } from "./tier-stage.ts";
+import { attach, lostAfter, successor, upload, valuesOf } from "./tier-successor.ts";
 
 const count = ({ store }: TierStage, verb: string, ending: string) =>
   store.requests.filter((each) => each.verb === verb && each.key.endsWith(ending)).length;

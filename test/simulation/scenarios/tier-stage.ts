@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import type { CreateTopicOptions } from "../../../src/client/index.js";
-import { findState } from "../../../src/core/broker/partition/partition-state.js";
-import { TierState } from "../../../src/core/broker/tiers/state/tier-state.js";
-import { MemoryTierStore } from "../../support/memory-tier-store.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { Scenario, type ScenarioClient } from "./scenario.js";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import type { CreateTopicOptions } from "../../../src/client/index.ts";
+import { findState } from "../../../src/core/broker/partition/partition-state.ts";
+import { TierState } from "../../../src/core/broker/tiers/state/tier-state.ts";
+import { MemoryTierStore } from "../../support/memory-tier-store.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { Scenario, type ScenarioClient } from "./scenario.ts";
 
 const FLAGS = { "tiering-store": "/store", "tiering-upload-after-ms": "2s", "tiering-collect-after-ms": "5s" };
 const PADDING = { headers: { padding: "x".repeat(128 * KIB) } };

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId, replicaId } from "../../../src/base/ids.js";
-import { KIB } from "../../../src/base/limits.js";
-import { finish } from "../../../src/base/scheduler/sliced.js";
-import { sumStores } from "../../../src/base/topics/tier-sums.js";
-import { reportCompleteness } from "../../../src/core/cluster/completeness.js";
-import { onTierStage } from "./tier-stage.js";
+import { nodeId, replicaId } from "../../../src/base/ids.ts";
+import { KIB } from "../../../src/base/limits.ts";
+import { finish } from "../../../src/base/scheduler/sliced.ts";
+import { sumStores } from "../../../src/base/topics/tier-sums.ts";
+import { reportCompleteness } from "../../../src/core/cluster/completeness.ts";
+import { onTierStage } from "./tier-stage.ts";
 
 test("statistics and plans of moves follow the uploads through an outage of the store", () =>
   onTierStage(

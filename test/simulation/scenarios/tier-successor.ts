@@ -1,9 +1,9 @@
 /** Clusters that use one store after each other. */
 
-import type { CreateTopicOptions, Topic } from "../../../src/client/index.js";
-import { type AttachChoices, attachStore } from "../../../src/tools/backup/attach-store.js";
-import { MemoryTierStore } from "../../support/memory-tier-store.js";
-import { onTierStage, type TierStage } from "./tier-stage.js";
+import type { CreateTopicOptions, Topic } from "../../../src/client/index.ts";
+import { type AttachChoices, attachStore } from "../../../src/tools/backup/attach-store.ts";
+import { MemoryTierStore } from "../../support/memory-tier-store.ts";
+import { onTierStage, type TierStage } from "./tier-stage.ts";
 
 export type Script = (stage: TierStage) => Promise<void>;
 const flags = { "tiering-upload-after-ms": "100ms", "retention-check-ms": "200ms" };

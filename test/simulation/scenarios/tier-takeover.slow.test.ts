@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
-import { MIB } from "../../../src/base/limits.js";
-import { MemoryTierStore } from "../../support/memory-tier-store.js";
-import { numbers } from "./scenario.js";
-import type { TierStage } from "./tier-stage.js";
-import { attach, lostAfter, successor, upload, valuesOf } from "./tier-successor.js";
+import { METADATA_REPLICA_SET } from "../../../src/base/ids.ts";
+import { MIB } from "../../../src/base/limits.ts";
+import { MemoryTierStore } from "../../support/memory-tier-store.ts";
+import { numbers } from "./scenario.ts";
+import type { TierStage } from "./tier-stage.ts";
+import { attach, lostAfter, successor, upload, valuesOf } from "./tier-successor.ts";
 
 /**
  * Runs an owner that has uploaded 0. `later` is the store after a successor has added 1. Two runs with one seed write

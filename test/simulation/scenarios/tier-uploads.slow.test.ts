@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MIB } from "../../../src/base/limits.js";
-import { assertBetween } from "./scenario.js";
-import { onTierStage, type TierStage } from "./tier-stage.js";
+import { MIB } from "../../../src/base/limits.ts";
+import { assertBetween } from "./scenario.ts";
+import { onTierStage, type TierStage } from "./tier-stage.ts";
 
 const ALL_LOCAL = { settings: { tiered: true, localRetentionMs: 0 } };
 const nameIn = (key: string) => key.split("/").at(-1);

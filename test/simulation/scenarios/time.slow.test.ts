@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Topic } from "../../../src/client/index.js";
-import { assertBetween, DAY_MS, GROUP, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import type { Topic } from "../../../src/client/index.ts";
+import { assertBetween, DAY_MS, GROUP, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 /** Clocks differ by 50 ms, and a job takes a moment to reach its worker. */
 const assertOnTime = (actualMs: number, dueMs: number): void => assertBetween(actualMs - dueMs, -100, 200);

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { transactionLimits } from "../../../src/base/limits.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { transactionService } from "../../../src/wire/services.js";
-import { GROUP, MINUTE_MS, Scenario } from "./scenario.js";
+import { transactionLimits } from "../../../src/base/limits.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import { transactionService } from "../../../src/wire/services.ts";
+import { GROUP, MINUTE_MS, Scenario } from "./scenario.ts";
 
 /** Lowers limits for one test, because reaching the real ones takes minutes. */
 function lower(context: TestContext, limits: Partial<Record<keyof typeof transactionLimits, number>>): void {

@@ -1,4 +1,4 @@
-import type { ReadOptions, Topic } from "../../../src/client/index.js";
+import type { ReadOptions, Topic } from "../../../src/client/index.ts";
 
 /** Returns the values of a topic up to its present end. */
 export async function readAll(

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { callUnary } from "../../../src/wire/call.js";
-import { produceService, transactionService } from "../../../src/wire/services.js";
-import { GROUP, Scenario, SECOND_MS } from "./scenario.js";
+import { callUnary } from "../../../src/wire/call.ts";
+import { produceService, transactionService } from "../../../src/wire/services.ts";
+import { GROUP, Scenario, SECOND_MS } from "./scenario.ts";
 
 test("a trim that stops at an open transaction discards no job from there on", () =>
   Scenario.run(async (scenario, { topic, queue, process }) => {

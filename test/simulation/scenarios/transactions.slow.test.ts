@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bytes, type JobHandler, type Topic, type Transaction } from "../../../src/client/index.js";
-import { GROUP, hang, numbers, Scenario, SECOND_MS } from "./scenario.js";
-import { readAll } from "./transaction-support.js";
+import { bytes, type JobHandler, type Topic, type Transaction } from "../../../src/client/index.ts";
+import { GROUP, hang, numbers, Scenario, SECOND_MS } from "./scenario.ts";
+import { readAll } from "./transaction-support.ts";
 
 test("a transaction writes to several topics, and returns the positions", () =>
   Scenario.run(async (_scenario, { quire, topic }) => {

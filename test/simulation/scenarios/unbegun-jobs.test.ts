@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { z } from "zod";
-import { silentLogger } from "../../../src/base/ports.js";
-import type { Job } from "../../../src/client/index.js";
-import { assertBetween, GROUP, hang, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { silentLogger } from "../../../src/base/ports.ts";
+import type { Job } from "../../../src/client/index.ts";
+import { assertBetween, GROUP, hang, numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const schema = z.number();
 

@@ -1,14 +1,14 @@
 /** The cycle that reads all stored data, in a cluster: who repairs what from whom, its pace, and what operators see. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import type { BrokerVerification, Problem, Quire } from "../../../src/client/index.js";
-import type { LocalReplica } from "../../../src/core/replica/replica.js";
-import { damagedFilesOf, storedEntriesOf } from "../checkers/stored-files.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { fill, partitionOn, RECORDS, rot } from "./rot.js";
-import { assertBetween, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { METADATA_REPLICA_SET } from "../../../src/base/ids.ts";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import type { BrokerVerification, Problem, Quire } from "../../../src/client/index.ts";
+import type { LocalReplica } from "../../../src/core/replica/replica.ts";
+import { damagedFilesOf, storedEntriesOf } from "../checkers/stored-files.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { fill, partitionOn, RECORDS, rot } from "./rot.ts";
+import { assertBetween, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.ts";
 
 const damageOf = ({ brokers }: Scenario): string[] =>
   brokers.flatMap(({ disk, replicas }) => [...(replicas?.all() ?? [])].flatMap((each) => damagedFilesOf(disk, each)));

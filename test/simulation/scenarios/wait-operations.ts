@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { toQuireError } from "../../../src/base/errors.js";
-import type { Topic } from "../../../src/client/index.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { produceService } from "../../../src/wire/services.js";
-import type { SimBroker } from "../run/sim-broker.js";
-import { FollowProgram } from "./follow-program.js";
-import { numbers, type Scenario, type ScenarioClient } from "./scenario.js";
-import { openSend, reasonOf, recordOf } from "./send-client.js";
+import { toQuireError } from "../../../src/base/errors.ts";
+import type { Topic } from "../../../src/client/index.ts";
+import { callUnary } from "../../../src/wire/call.ts";
+import { produceService } from "../../../src/wire/services.ts";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { FollowProgram } from "./follow-program.ts";
+import { numbers, type Scenario, type ScenarioClient } from "./scenario.ts";
+import { openSend, reasonOf, recordOf } from "./send-client.ts";
 
 export const PARTITIONS = 3;
 /** Longer than every outage. */

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { SimBroker } from "../run/sim-broker.js";
-import { cutOff } from "./cut-off.js";
-import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
-import { Election, OPERATIONS, PARTITIONS, PATIENCE_MS, sendToAll } from "./wait-operations.js";
+import type { SimBroker } from "../run/sim-broker.ts";
+import { cutOff } from "./cut-off.ts";
+import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
+import { Election, OPERATIONS, PARTITIONS, PATIENCE_MS, sendToAll } from "./wait-operations.ts";
 
 const MOVES_ON_MS = 2 * SECOND_MS;
 const OUTAGE_MS = 10 * SECOND_MS;

@@ -1,6 +1,6 @@
 import { type ConfirmChannel, connect } from "amqplib";
-import { timing } from "../timing.js";
-import { type Flow, type FlowContext, openOrClose } from "./flow.js";
+import { timing } from "../timing.ts";
+import { type Flow, type FlowContext, openOrClose } from "./flow.ts";
 
 /** A route is an exchange and a quorum queue. Each receiver also has a temporary queue, which ends with it. */
 export function amqpFlow({ addresses }: FlowContext): Flow {

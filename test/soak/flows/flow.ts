@@ -1,5 +1,5 @@
 import type { Quire } from "quiremq";
-import type { Delivery } from "../message-ledger.js";
+import type { Delivery } from "../message-ledger.ts";
 
 /**
  * The names through which the messages of a conversation pass. The group is always new.

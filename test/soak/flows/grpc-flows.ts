@@ -1,6 +1,6 @@
 import { connect, type Quire, text } from "quiremq";
-import { type Flow, type FlowContext, openOrClose, type Receiver } from "./flow.js";
-import { createTopic, removeOwnTopic, removeQueue } from "./topics.js";
+import { type Flow, type FlowContext, openOrClose, type Receiver } from "./flow.ts";
+import { createTopic, removeOwnTopic, removeQueue } from "./topics.ts";
 
 const TRANSACTION_EVERY = 5;
 

@@ -1,6 +1,6 @@
 import kafkajs from "kafkajs";
-import { type Flow, type FlowContext, openOrClose } from "./flow.js";
-import { createTopic, removeOwnTopic } from "./topics.js";
+import { type Flow, type FlowContext, openOrClose } from "./flow.ts";
+import { createTopic, removeOwnTopic } from "./topics.ts";
 
 const RETRY = { retries: 20, initialRetryTime: 100, maxRetryTime: 1_000 };
 

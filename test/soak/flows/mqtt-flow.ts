@@ -1,7 +1,7 @@
 import { connect, type IClientOptions } from "mqtt";
-import { splitAddress } from "../../../src/base/address.js";
-import { timing } from "../timing.js";
-import { type Flow, type FlowContext, openOrClose } from "./flow.js";
+import { splitAddress } from "../../../src/base/address.ts";
+import { timing } from "../timing.ts";
+import { type Flow, type FlowContext, openOrClose } from "./flow.ts";
 
 const EXPIRY_SECONDS = timing.expiryMs / 1_000;
 const NEVER_SECONDS = 2 ** 32 - 1;

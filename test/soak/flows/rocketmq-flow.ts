@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Producer, SimpleConsumer } from "rocketmq-client-nodejs";
-import { type Flow, type FlowContext, openOrClose } from "./flow.js";
-import { createTopic, removeQueue } from "./topics.js";
+import { type Flow, type FlowContext, openOrClose } from "./flow.ts";
+import { createTopic, removeQueue } from "./topics.ts";
 
 const INVISIBLE_MS = 15_000;
 const SHUTDOWN_ATTEMPTS = 60;

@@ -1,6 +1,6 @@
 /** Administration for the flows whose routes are topics and groups of Quire. */
 import { type Quire, QuireError } from "quiremq";
-import type { Route } from "./flow.js";
+import type { Route } from "./flow.ts";
 
 export const createTopic = (admin: Quire, { kind, topic }: Route): Promise<unknown> =>
   admin.topic(topic).create({ partitions: kind === "owner" ? 1 : 3, ifNotExists: true });

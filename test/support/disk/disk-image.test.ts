@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DiskImage } from "../../../src/testing/disk/disk-image.js";
-import { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import { DiskImage } from "../../../src/testing/disk/disk-image.ts";
+import { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
 
 const newDisk = (): DiskImage => {
   const image = new DiskImage({ sectorBytes: 512, capacityBytes: 1e9 });

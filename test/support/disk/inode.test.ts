@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Inode, type Layer } from "../../../src/testing/disk/inode.js";
-import { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import { Inode, type Layer } from "../../../src/testing/disk/inode.ts";
+import { RandomStream } from "../../../src/testing/kernel/random-stream.ts";
 
 const SECTOR = 16;
 

@@ -1,4 +1,4 @@
-import { SeededRandom } from "../../core/consensus/seeded-random.js";
+import { SeededRandom } from "../../core/consensus/seeded-random.ts";
 
 export class Dice extends SeededRandom {
   of<const T>(first: T, ...others: readonly T[]): T {

@@ -1,4 +1,4 @@
-import type { Mismatch } from "./mismatch.js";
+import type { Mismatch } from "./mismatch.ts";
 
 /**
  * One way in which Quire differs from an original on purpose. `npm run docs` makes a row of the manual from it. Loss,

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { inspect } from "node:util";
-import type { Difference } from "./difference.js";
-import type { Mismatch } from "./mismatch.js";
-import { type Outcome, playSequence } from "./play-sequence.js";
-import { shrinkSteps } from "./shrink-steps.js";
-import type { Subject } from "./subject.js";
+import type { Difference } from "./difference.ts";
+import type { Mismatch } from "./mismatch.ts";
+import { type Outcome, playSequence } from "./play-sequence.ts";
+import { shrinkSteps } from "./shrink-steps.ts";
+import type { Subject } from "./subject.ts";
 
 /** The run ends early with this many kinds of failures. */
 const FINDINGS_MAX = 25;

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { Dice } from "./dice.js";
-import type { Difference } from "./difference.js";
-import { type Mismatch, mismatchesOf, type Pair } from "./mismatch.js";
-import type { Subject, UntilAgreed } from "./subject.js";
+import { Dice } from "./dice.ts";
+import type { Difference } from "./difference.ts";
+import { type Mismatch, mismatchesOf, type Pair } from "./mismatch.ts";
+import type { Subject, UntilAgreed } from "./subject.ts";
 
 const PAUSE_MS_MIN = 5;
 const PAUSE_MS_MAX = 500;

@@ -1,6 +1,6 @@
-import type { Dice } from "./dice.js";
-import type { Difference } from "./difference.js";
-import type { Pair } from "./mismatch.js";
+import type { Dice } from "./dice.ts";
+import type { Difference } from "./difference.ts";
+import type { Pair } from "./mismatch.ts";
 
 /** What the finder compares: one protocol, on Quire and on its original. */
 export interface Subject<Step> {

@@ -1,8 +1,8 @@
-import type { Target } from "../../fuzz/target.js";
-import { amqpFileTarget } from "../../protocols/amqp/fuzz/amqp-file-target.js";
-import { amqpTargets } from "../../protocols/amqp/fuzz/amqp-targets.js";
-import { mqttBackupTargets, mqttTargets } from "../../protocols/mqtt/fuzz/mqtt-targets.js";
-import { rocketmqFilterTargets, rocketmqTargets } from "../../protocols/rocketmq/fuzz/rocketmq-targets.js";
+import type { Target } from "../../fuzz/target.ts";
+import { amqpFileTarget } from "../../protocols/amqp/fuzz/amqp-file-target.ts";
+import { amqpTargets } from "../../protocols/amqp/fuzz/amqp-targets.ts";
+import { mqttBackupTargets, mqttTargets } from "../../protocols/mqtt/fuzz/mqtt-targets.ts";
+import { rocketmqFilterTargets, rocketmqTargets } from "../../protocols/rocketmq/fuzz/rocketmq-targets.ts";
 
 /** The parsers of the protocols whose work is counted too. */
 // biome-ignore format: one line for each protocol

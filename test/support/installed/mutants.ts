@@ -1,13 +1,13 @@
-import { amqpMutants } from "../../protocols/amqp/simulation/amqp-mutants.js";
-import { amqpRuleMutants } from "../../protocols/amqp/simulation/rules/amqp-rule-mutants.js";
-import { kafkaMutants } from "../../protocols/kafka/simulation/kafka-mutants.js";
-import { mqttMutants } from "../../protocols/mqtt/simulation/mqtt-mutants.js";
-import { halfMessageMutants as rocketmqHalfMutants } from "../../protocols/rocketmq/simulation/half-message-mutants.js";
-import { remotingMutants as rocketmqRemotingMutants } from "../../protocols/rocketmq/simulation/remoting/remoting-mutants.js";
-import { rocketmqMutants } from "../../protocols/rocketmq/simulation/rocketmq-mutants.js";
-import { rocketmqRuleMutants } from "../../protocols/rocketmq/simulation/rocketmq-rule-mutants.js";
-import { togetherRuleMutants } from "../../protocols/together/simulation/crossing-mutants.js";
-import type { Mutant } from "../../simulation/mutants/mutant.js";
+import { amqpMutants } from "../../protocols/amqp/simulation/amqp-mutants.ts";
+import { amqpRuleMutants } from "../../protocols/amqp/simulation/rules/amqp-rule-mutants.ts";
+import { kafkaMutants } from "../../protocols/kafka/simulation/kafka-mutants.ts";
+import { mqttMutants } from "../../protocols/mqtt/simulation/mqtt-mutants.ts";
+import { halfMessageMutants as rocketmqHalfMutants } from "../../protocols/rocketmq/simulation/half-message-mutants.ts";
+import { remotingMutants as rocketmqRemotingMutants } from "../../protocols/rocketmq/simulation/remoting/remoting-mutants.ts";
+import { rocketmqMutants } from "../../protocols/rocketmq/simulation/rocketmq-mutants.ts";
+import { rocketmqRuleMutants } from "../../protocols/rocketmq/simulation/rocketmq-rule-mutants.ts";
+import { togetherRuleMutants } from "../../protocols/together/simulation/crossing-mutants.ts";
+import type { Mutant } from "../../simulation/mutants/mutant.ts";
 
 export const protocolMutants: readonly Mutant[] = [
   // In the order of the report.

@@ -5,11 +5,11 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Quire, QuireError } from "quiremq";
-import { untilComplete } from "../../../src/cli/status/until-complete.js";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { until, WAIT_MS_MAX } from "../until.js";
-import { type Protection, type SecuredCluster, withSecuredCluster } from "../with-secured-cluster.js";
-import { Program, type ProgramOptions } from "./program.js";
+import { untilComplete } from "../../../src/cli/status/until-complete.ts";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { until, WAIT_MS_MAX } from "../until.ts";
+import { type Protection, type SecuredCluster, withSecuredCluster } from "../with-secured-cluster.ts";
+import { Program, type ProgramOptions } from "./program.ts";
 
 /** Where the client of this suite is installed. */
 export const CLIENT_FOLDER = process.env["CLIENT_FOLDER"] ?? "";

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
-import { lacks, run } from "../../deploy/artefacts/tools.js";
+import { lacks, run } from "../../deploy/artefacts/tools.ts";
 
 const CACHE = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "quire", "clients");
 
@@ -140,5 +140,5 @@ export const ownDependency = (name: string): Installation => ({
   install: async () => {},
   lacks: () => false,
   version: async () =>
-    JSON.parse(readFileSync(new URL(`../../../../node_modules/${name}/package.json`, import.meta.url), "utf8")).version,
+    JSON.parse(readFileSync(new URL(`../../../node_modules/${name}/package.json`, import.meta.url), "utf8")).version,
 });

@@ -3,7 +3,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync } from "node:fs";
 import { createInterface } from "node:readline";
-import { until } from "../until.js";
+import { until } from "../until.ts";
 
 export interface ProgramOptions {
   readonly cwd?: string;

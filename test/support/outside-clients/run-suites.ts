@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
-import type { Installation } from "./installation.js";
+import type { Installation } from "./installation.ts";
 
 /**
  * The client of each suite, and the name of its file `check-NAME.ts`. The function is called just before the suite
@@ -70,7 +70,7 @@ export async function runSuites(protocol: string, besideUrl: string, suites: Sui
   for (const suite of args.only ?? Object.keys(suites)) {
     const [client, file, variables] = suites[suite] ?? assert.fail(`there is no suite ${suite}`);
     const run = {
-      program: fileURLToPath(new URL(`check-${file}.js`, besideUrl)),
+      program: fileURLToPath(new URL(`check-${file}.ts`, besideUrl)),
       report: join(reportFolder, "report.tap"),
       signal: stop.signal,
       variables,

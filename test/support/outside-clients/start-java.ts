@@ -1,6 +1,6 @@
 import { delimiter, join } from "node:path";
-import { CLIENT_FOLDER, type ClientStage } from "./client-stage.js";
-import type { Program, ProgramOptions } from "./program.js";
+import { CLIENT_FOLDER, type ClientStage } from "./client-stage.ts";
+import type { Program, ProgramOptions } from "./program.ts";
 
 const EXIT_CODE_OF_SIGTERM = 143;
 

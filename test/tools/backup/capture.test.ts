@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { systemClock } from "../../../src/base/system-ports.js";
-import type { BackupCalls, BackupPartition } from "../../../src/client/backup/backup-calls.js";
-import { capture } from "../../../src/tools/backup/capture.js";
-import type { DetailsCapture } from "../../../src/tools/backup/capture-details.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import type { BackupCalls, BackupPartition } from "../../../src/client/backup/backup-calls.ts";
+import { capture } from "../../../src/tools/backup/capture.ts";
+import type { DetailsCapture } from "../../../src/tools/backup/capture-details.ts";
 
 test("a capture has the topics and partitions that were created before it has read the progress of the groups", async () => {
   let topics = [{ name: "orders", topicId: "o", partitions: 1 }];

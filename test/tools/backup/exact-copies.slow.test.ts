@@ -5,22 +5,22 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { planText } from "../../../src/cli/backup/plan-text.js";
-import { reportOf, statusLine } from "../../../src/cli/mirror/mirror-report.js";
-import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { startTestCluster } from "../../../src/testing/index.js";
-import { createBackup } from "../../../src/tools/backup/create-backup.js";
-import { Destination } from "../../../src/tools/backup/destination.js";
-import { planRestore } from "../../../src/tools/backup/restore-plan.js";
-import { pointAt } from "../../../src/tools/backup/restore-point.js";
-import { runRestore } from "../../../src/tools/backup/run-restore.js";
-import { Findings } from "../../../src/tools/mirror/findings.js";
-import { Mirror } from "../../../src/tools/mirror/mirror.js";
-import { quireSource } from "../../../src/tools/mirror/quire-source.js";
-import { topicChoice } from "../../../src/tools/mirror/topic-choice.js";
-import { leftOutOfExport, leftOutOfRestore } from "../../../src/tools/state-kinds/left-out.js";
-import { MemoryStore } from "../../core/object-store/memory-store.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import { planText } from "../../../src/cli/backup/plan-text.ts";
+import { reportOf, statusLine } from "../../../src/cli/mirror/mirror-report.ts";
+import { stateKinds } from "../../../src/installed/state-kinds.ts";
+import { startTestCluster } from "../../../src/testing/index.ts";
+import { createBackup } from "../../../src/tools/backup/create-backup.ts";
+import { Destination } from "../../../src/tools/backup/destination.ts";
+import { planRestore } from "../../../src/tools/backup/restore-plan.ts";
+import { pointAt } from "../../../src/tools/backup/restore-point.ts";
+import { runRestore } from "../../../src/tools/backup/run-restore.ts";
+import { Findings } from "../../../src/tools/mirror/findings.ts";
+import { Mirror } from "../../../src/tools/mirror/mirror.ts";
+import { quireSource } from "../../../src/tools/mirror/quire-source.ts";
+import { topicChoice } from "../../../src/tools/mirror/topic-choice.ts";
+import { leftOutOfExport, leftOutOfRestore } from "../../../src/tools/state-kinds/left-out.ts";
+import { MemoryStore } from "../../core/object-store/memory-store.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 const { signal } = new AbortController();
 const HOUR_MS = 3_600_000;

@@ -1,8 +1,8 @@
 import type { TestContext } from "node:test";
-import type { TopicSettings } from "../../../src/client/index.js";
-import { startTestCluster } from "../../../src/testing/index.js";
-import { grow } from "../../support/growth.js";
-import { keyOf } from "../../support/keyed-values.js";
+import type { TopicSettings } from "../../../src/client/index.ts";
+import { startTestCluster } from "../../../src/testing/index.ts";
+import { grow } from "../../support/growth.ts";
+import { keyOf } from "../../support/keyed-values.ts";
 
 /** It moves from partition 0 to 1, and then to 3. */
 export const KEY = keyOf(3, 4);

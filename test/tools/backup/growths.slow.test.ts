@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { TopicSettings } from "../../../src/client/index.js";
-import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { createBackup } from "../../../src/tools/backup/create-backup.js";
-import { Destination } from "../../../src/tools/backup/destination.js";
-import { planRestore } from "../../../src/tools/backup/restore-plan.js";
-import { pointAt } from "../../../src/tools/backup/restore-point.js";
-import { runRestore } from "../../../src/tools/backup/run-restore.js";
-import { MemoryStore } from "../../core/object-store/memory-store.js";
-import { grow } from "../../support/growth.js";
-import { keyOf, valuesIn } from "../../support/keyed-values.js";
-import { FENCES, KEY, side } from "./grown-scene.js";
+import type { TopicSettings } from "../../../src/client/index.ts";
+import { stateKinds } from "../../../src/installed/state-kinds.ts";
+import { createBackup } from "../../../src/tools/backup/create-backup.ts";
+import { Destination } from "../../../src/tools/backup/destination.ts";
+import { planRestore } from "../../../src/tools/backup/restore-plan.ts";
+import { pointAt } from "../../../src/tools/backup/restore-point.ts";
+import { runRestore } from "../../../src/tools/backup/run-restore.ts";
+import { MemoryStore } from "../../core/object-store/memory-store.ts";
+import { grow } from "../../support/growth.ts";
+import { keyOf, valuesIn } from "../../support/keyed-values.ts";
+import { FENCES, KEY, side } from "./grown-scene.ts";
 
 const { signal } = new AbortController();
 const HOUR_MS = 3_600_000;

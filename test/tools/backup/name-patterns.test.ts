@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { namePatterns } from "../../../src/tools/backup/name-patterns.js";
+import { namePatterns } from "../../../src/tools/backup/name-patterns.ts";
 
 test("a pattern with very many stars is matched without backtracking", () => {
   const name = "a".repeat(249);

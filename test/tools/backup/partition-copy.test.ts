@@ -3,16 +3,16 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { plainHeader } from "../../../src/base/records/record-batch.js";
-import { systemClock } from "../../../src/base/system-ports.js";
-import type { ExportedPage } from "../../../src/client/backup/backup-calls.js";
-import type { TopicDescription, TopicSettings } from "../../../src/client/index.js";
-import { Destination } from "../../../src/tools/backup/destination.js";
-import { type Chains, chunkKey, chunksOf } from "../../../src/tools/backup/manifest.js";
-import { type CopyRun, PartitionCopy } from "../../../src/tools/backup/partition-copy.js";
-import { UnfinishedJobs } from "../../../src/tools/backup/unfinished-jobs.js";
-import { MemoryStore } from "../../core/object-store/memory-store.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { plainHeader } from "../../../src/base/records/record-batch.ts";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import type { ExportedPage } from "../../../src/client/backup/backup-calls.ts";
+import type { TopicDescription, TopicSettings } from "../../../src/client/index.ts";
+import { Destination } from "../../../src/tools/backup/destination.ts";
+import { type Chains, chunkKey, chunksOf } from "../../../src/tools/backup/manifest.ts";
+import { type CopyRun, PartitionCopy } from "../../../src/tools/backup/partition-copy.ts";
+import { UnfinishedJobs } from "../../../src/tools/backup/unfinished-jobs.ts";
+import { MemoryStore } from "../../core/object-store/memory-store.ts";
 
 /** Every record fills a chunk that is not small. */
 const RECORD_BYTES = 300_000;

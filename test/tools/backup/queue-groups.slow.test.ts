@@ -2,15 +2,15 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { Topic, TopicSettings } from "../../../src/client/index.js";
-import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { createBackup } from "../../../src/tools/backup/create-backup.js";
-import { Destination } from "../../../src/tools/backup/destination.js";
-import { planRestore } from "../../../src/tools/backup/restore-plan.js";
-import { pointAt } from "../../../src/tools/backup/restore-point.js";
-import { runRestore } from "../../../src/tools/backup/run-restore.js";
-import { MemoryStore } from "../../core/object-store/memory-store.js";
-import { clusterWithTopic } from "../../testing/support.js";
+import type { Topic, TopicSettings } from "../../../src/client/index.ts";
+import { stateKinds } from "../../../src/installed/state-kinds.ts";
+import { createBackup } from "../../../src/tools/backup/create-backup.ts";
+import { Destination } from "../../../src/tools/backup/destination.ts";
+import { planRestore } from "../../../src/tools/backup/restore-plan.ts";
+import { pointAt } from "../../../src/tools/backup/restore-point.ts";
+import { runRestore } from "../../../src/tools/backup/run-restore.ts";
+import { MemoryStore } from "../../core/object-store/memory-store.ts";
+import { clusterWithTopic } from "../../testing/support.ts";
 
 const { signal } = new AbortController();
 

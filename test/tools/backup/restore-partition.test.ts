@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { plainHeader } from "../../../src/base/records/record-batch.js";
-import type { CopiedRange } from "../../../src/client/copy/copier.js";
-import type { CopyWriter } from "../../../src/client/copy/copy-writer.js";
-import { ChunkWriter } from "../../../src/tools/backup/chunk-writer.js";
-import { Destination } from "../../../src/tools/backup/destination.js";
-import type { Chunk } from "../../../src/tools/backup/manifest.js";
-import { restorePartition } from "../../../src/tools/backup/restore-partition.js";
-import type { RestorePoint } from "../../../src/tools/backup/restore-point.js";
-import { MemoryStore } from "../../core/object-store/memory-store.js";
+import { plainHeader } from "../../../src/base/records/record-batch.ts";
+import type { CopiedRange } from "../../../src/client/copy/copier.ts";
+import type { CopyWriter } from "../../../src/client/copy/copy-writer.ts";
+import { ChunkWriter } from "../../../src/tools/backup/chunk-writer.ts";
+import { Destination } from "../../../src/tools/backup/destination.ts";
+import type { Chunk } from "../../../src/tools/backup/manifest.ts";
+import { restorePartition } from "../../../src/tools/backup/restore-partition.ts";
+import type { RestorePoint } from "../../../src/tools/backup/restore-point.ts";
+import { MemoryStore } from "../../core/object-store/memory-store.ts";
 
 test("deleted records in a chunk from an earlier backup do not come back beside the jobs that queue groups have kept", async () => {
   const store = new MemoryStore();

@@ -2,15 +2,15 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { StoreFull } from "../../../src/base/store-failures.js";
-import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { createBackup } from "../../../src/tools/backup/create-backup.js";
-import { Destination } from "../../../src/tools/backup/destination.js";
-import { pruneBackups } from "../../../src/tools/backup/prune-backups.js";
-import { verifyBackups } from "../../../src/tools/backup/verify-backups.js";
-import { MemoryStore } from "../../core/object-store/memory-store.js";
-import { clusterWithTopic } from "../../testing/support.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { StoreFull } from "../../../src/base/store-failures.ts";
+import { stateKinds } from "../../../src/installed/state-kinds.ts";
+import { createBackup } from "../../../src/tools/backup/create-backup.ts";
+import { Destination } from "../../../src/tools/backup/destination.ts";
+import { pruneBackups } from "../../../src/tools/backup/prune-backups.ts";
+import { verifyBackups } from "../../../src/tools/backup/verify-backups.ts";
+import { MemoryStore } from "../../core/object-store/memory-store.ts";
+import { clusterWithTopic } from "../../testing/support.ts";
 
 const { signal } = new AbortController();
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Chunk } from "../../../src/tools/backup/manifest.js";
-import { type PartitionNow, usableChain } from "../../../src/tools/backup/usable-chain.js";
+import type { Chunk } from "../../../src/tools/backup/manifest.ts";
+import { type PartitionNow, usableChain } from "../../../src/tools/backup/usable-chain.ts";
 
 const smallChunk = (from: number, to: number): Chunk => ({ from, to, bytes: 100 }) as Chunk;
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { withLock } from "../../../src/tools/backup/with-lock.js";
-import { MemoryStore } from "../../core/object-store/memory-store.js";
+import { withLock } from "../../../src/tools/backup/with-lock.ts";
+import { MemoryStore } from "../../core/object-store/memory-store.ts";
 
 const run = (store: MemoryStore): Promise<string> => withLock(store, "a test", async () => "ran");
 const { pid: endedPid } = spawnSync(process.execPath, ["--version"]);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkFreeSpace } from "../../../src/tools/bench/bench-folder.js";
-import { refusal } from "../../support/refusals.js";
+import { checkFreeSpace } from "../../../src/tools/bench/bench-folder.ts";
+import { refusal } from "../../support/refusals.ts";
 
 const needs = { bytes: 10_000_000_000, copies: 3, folder: "/data" };
 

@@ -3,10 +3,10 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { Probes } from "../../../src/tools/bench/probes/probes.js";
-import { until } from "../../support/until.js";
+import { Probes } from "../../../src/tools/bench/probes/probes.ts";
+import { until } from "../../support/until.ts";
 
-const PROGRAM = fileURLToPath(new URL("two-threads-program.js", import.meta.url));
+const PROGRAM = fileURLToPath(new URL("two-threads-program.ts", import.meta.url));
 
 test("a probe counts the syncs of the main thread, also in a process with a second thread", async (context) => {
   const probes = await Probes.listen();

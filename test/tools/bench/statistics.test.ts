@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { catchUpSpeed, Latencies, median, per, rateBetween } from "../../../src/tools/bench/statistics.js";
-import * as fc from "../../support/fast-check.js";
+import { catchUpSpeed, Latencies, median, per, rateBetween } from "../../../src/tools/bench/statistics.ts";
+import * as fc from "../../support/fast-check.ts";
 
 test("percentiles differ from those of the sorted samples by at most a thousandth", async () => {
   await fc.assert(

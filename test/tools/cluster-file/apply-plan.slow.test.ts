@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { tableNames } from "../../../src/client/outbox/table-names.js";
-import { start } from "./apply-scene.js";
+import { tableNames } from "../../../src/client/outbox/table-names.ts";
+import { start } from "./apply-scene.ts";
 
 test("an export shows the drift of settings that were never set before", async (t) => {
   const { quire, apply, exported } = await start(t);

@@ -1,10 +1,10 @@
 import type { TestContext } from "node:test";
-import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { checkPlan } from "../../../src/tools/cluster-file/apply-plan.js";
-import { parseClusterFile } from "../../../src/tools/cluster-file/cluster-file.js";
-import { exportCluster, exportText } from "../../../src/tools/cluster-file/export-cluster.js";
-import { planChanges } from "../../../src/tools/cluster-file/plan-changes.js";
-import { startMemoryCluster } from "../../support/memory-cluster.js";
+import { stateKinds } from "../../../src/installed/state-kinds.ts";
+import { checkPlan } from "../../../src/tools/cluster-file/apply-plan.ts";
+import { parseClusterFile } from "../../../src/tools/cluster-file/cluster-file.ts";
+import { exportCluster, exportText } from "../../../src/tools/cluster-file/export-cluster.ts";
+import { planChanges } from "../../../src/tools/cluster-file/plan-changes.ts";
+import { startMemoryCluster } from "../../support/memory-cluster.ts";
 
 export async function start(t: TestContext, brokers = 1) {
   const { cluster, quire } = await startMemoryCluster({ brokers });

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { type ClusterFile, parseClusterFile, readClusterFile } from "../../../src/tools/cluster-file/cluster-file.js";
+import { stateKinds } from "../../../src/installed/state-kinds.ts";
+import { type ClusterFile, parseClusterFile, readClusterFile } from "../../../src/tools/cluster-file/cluster-file.ts";
 
 const entriesOf = ({ sections }: ClusterFile): unknown[] =>
   [...sections.values()].flatMap((entries) => [...entries.values()]);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { TopicSettings } from "../../../src/client/index.js";
-import { newRemovals } from "../../../src/tools/cluster-file/risks/new-removals.js";
+import type { TopicSettings } from "../../../src/client/index.ts";
+import { newRemovals } from "../../../src/tools/cluster-file/risks/new-removals.ts";
 
 const HOUR_MS = 3_600_000;
 const GIB = 1024 ** 3;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Store } from "../../../src/core/object-store/store.js";
-import { probeStore } from "../../../src/tools/doctor/check-store.js";
-import { MemoryStore } from "../../core/object-store/memory-store.js";
+import type { Store } from "../../../src/core/object-store/store.ts";
+import { probeStore } from "../../../src/tools/doctor/check-store.ts";
+import { MemoryStore } from "../../core/object-store/memory-store.ts";
 
 test("the doctor names each fault of a store, and deletes its probe", async () => {
   const cases: [Partial<Store>, RegExp][] = [

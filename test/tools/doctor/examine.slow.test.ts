@@ -6,20 +6,20 @@ import { createServer } from "node:net";
 import os from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { portOf } from "../../../src/base/address.js";
-import { askCluster } from "../../../src/cli/doctor/ask-cluster.js";
-import { encodeCheckedJson } from "../../../src/core/storage/checked-json.js";
-import { startBroker } from "../../../src/node/broker.js";
-import { machineBrokers } from "../../../src/server/config/machine-brokers.js";
-import { checkFolder, moveAwayCommand } from "../../../src/tools/doctor/check-folder.js";
-import { examine } from "../../../src/tools/doctor/examine.js";
-import type { Finding } from "../../../src/tools/doctor/finding.js";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { makeCertificates } from "../../support/certificates.js";
-import { pretendPlatform } from "../../support/pretend-platform.js";
-import { until } from "../../support/until.js";
-import { folderDigest } from "./folder-digest.js";
-import { configOf, copyOfFolder, damage, LOGS, parent, segmentOf, withBroker } from "./stopped-broker.js";
+import { portOf } from "../../../src/base/address.ts";
+import { askCluster } from "../../../src/cli/doctor/ask-cluster.ts";
+import { encodeCheckedJson } from "../../../src/core/storage/checked-json.ts";
+import { startBroker } from "../../../src/node/broker.ts";
+import { machineBrokers } from "../../../src/server/config/machine-brokers.ts";
+import { checkFolder, moveAwayCommand } from "../../../src/tools/doctor/check-folder.ts";
+import { examine } from "../../../src/tools/doctor/examine.ts";
+import type { Finding } from "../../../src/tools/doctor/finding.ts";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { makeCertificates } from "../../support/certificates.ts";
+import { pretendPlatform } from "../../support/pretend-platform.ts";
+import { until } from "../../support/until.ts";
+import { folderDigest } from "./folder-digest.ts";
+import { configOf, copyOfFolder, damage, LOGS, parent, segmentOf, withBroker } from "./stopped-broker.ts";
 
 /** Returns the warnings and problems, except those about the disk of this machine. Fails if the folder changes. */
 async function troubleOf(

@@ -1,15 +1,15 @@
 /** The checks whose faults a test cannot cause on this machine. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId, replicaId, replicaSetId } from "../../../src/base/ids.js";
-import { clusterReport, remedyFor } from "../../../src/cli/doctor/ask-cluster.js";
-import { leaderlessSets } from "../../../src/cli/doctor/leaderless-sets.js";
-import type { Quire } from "../../../src/client/index.js";
-import { resolve } from "../../../src/node/settings.js";
-import { checkClock } from "../../../src/tools/doctor/check-clock.js";
-import { judgeMount, judgeOpenFiles, judgeSpace, judgeSync } from "../../../src/tools/doctor/check-disk.js";
-import { checkQuorums } from "../../../src/tools/doctor/check-quorums.js";
-import { checkExpiries, checkSettings } from "../../../src/tools/doctor/check-settings.js";
+import { nodeId, replicaId, replicaSetId } from "../../../src/base/ids.ts";
+import { clusterReport, remedyFor } from "../../../src/cli/doctor/ask-cluster.ts";
+import { leaderlessSets } from "../../../src/cli/doctor/leaderless-sets.ts";
+import type { Quire } from "../../../src/client/index.ts";
+import { resolve } from "../../../src/node/settings.ts";
+import { checkClock } from "../../../src/tools/doctor/check-clock.ts";
+import { judgeMount, judgeOpenFiles, judgeSpace, judgeSync } from "../../../src/tools/doctor/check-disk.ts";
+import { checkQuorums } from "../../../src/tools/doctor/check-quorums.ts";
+import { checkExpiries, checkSettings } from "../../../src/tools/doctor/check-settings.ts";
 
 test("free space is a warning below a tenth of the disk, and a problem below the reserve", () => {
   const severities = [500, 99, 9].map((freeBytes) => judgeSpace({ freeBytes, sizeBytes: 1_000 }, 10).severity);

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { connect } from "../../../src/client/index.js";
-import { encodeCheckedJson } from "../../../src/core/storage/checked-json.js";
-import { readLostRecords } from "../../../src/tools/doctor/lost-records.js";
-import { until } from "../../support/until.js";
-import { folderDigest } from "./folder-digest.js";
-import { configOf, copyOfFolder, LOGS, parent, withBroker } from "./stopped-broker.js";
+import { connect } from "../../../src/client/index.ts";
+import { encodeCheckedJson } from "../../../src/core/storage/checked-json.ts";
+import { readLostRecords } from "../../../src/tools/doctor/lost-records.ts";
+import { until } from "../../support/until.ts";
+import { folderDigest } from "./folder-digest.ts";
+import { configOf, copyOfFolder, LOGS, parent, withBroker } from "./stopped-broker.ts";
 
 test("the lost records are read from their first offset, compressed or not, and their folder does not change", async () => {
   const source = copyOfFolder();

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../../src/base/ids.js";
-import { majority } from "../../../src/base/topics/quorum-settings.js";
-import { lossText } from "../../../src/cli/doctor/loss-text.js";
-import { makeFoundingRecord } from "../../../src/core/cluster/formation/cluster-membership.js";
-import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.js";
-import { planConfiguration } from "../../../src/core/cluster/reconcile-plan.js";
-import type { Configuration, Doubt } from "../../../src/core/consensus/types.js";
-import { resolve } from "../../../src/node/settings.js";
-import { topicDefaultsOf } from "../../../src/node/topic-defaults.js";
-import { checkLogs } from "../../../src/tools/doctor/check-contents.js";
-import type { Copy, PartitionFacts } from "../../../src/tools/doctor/folder-contents.js";
-import { stepsOf } from "../../../src/tools/doctor/recovery/broker-steps.js";
-import { lossReport } from "../../../src/tools/doctor/recovery/loss-report.js";
-import { planRecovery } from "../../../src/tools/doctor/recovery/plan-recovery.js";
-import { encodeSurvey, type Survey, sharedSurvey } from "../../../src/tools/doctor/recovery/survey.js";
+import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../../src/base/ids.ts";
+import { majority } from "../../../src/base/topics/quorum-settings.ts";
+import { lossText } from "../../../src/cli/doctor/loss-text.ts";
+import { makeFoundingRecord } from "../../../src/core/cluster/formation/cluster-membership.ts";
+import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.ts";
+import { planConfiguration } from "../../../src/core/cluster/reconcile-plan.ts";
+import type { Configuration, Doubt } from "../../../src/core/consensus/types.ts";
+import { resolve } from "../../../src/node/settings.ts";
+import { topicDefaultsOf } from "../../../src/node/topic-defaults.ts";
+import { checkLogs } from "../../../src/tools/doctor/check-contents.ts";
+import type { Copy, PartitionFacts } from "../../../src/tools/doctor/folder-contents.ts";
+import { stepsOf } from "../../../src/tools/doctor/recovery/broker-steps.ts";
+import { lossReport } from "../../../src/tools/doctor/recovery/loss-report.ts";
+import { planRecovery } from "../../../src/tools/doctor/recovery/plan-recovery.ts";
+import { encodeSurvey, type Survey, sharedSurvey } from "../../../src/tools/doctor/recovery/survey.ts";
 
 const NODES = [1, 2, 3, 4, 5].map(nodeId);
 const brokerOf = (id: number) => ({

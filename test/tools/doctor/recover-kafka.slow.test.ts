@@ -7,15 +7,15 @@ import fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import kafkajs from "kafkajs";
-import { lossText } from "../../../src/cli/doctor/loss-text.js";
-import type { Quire } from "../../../src/client/index.js";
-import type { LossReport } from "../../../src/tools/doctor/recovery/loss-report.js";
-import { planRecovery } from "../../../src/tools/doctor/recovery/plan-recovery.js";
-import { makeSurvey, recover } from "../../../src/tools/doctor/recovery/recover.js";
-import { decodeSurvey } from "../../../src/tools/doctor/recovery/survey.js";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { WAIT_MS_MAX } from "../../support/until.js";
-import { configOf, copyOfFolder, segmentOf, withBroker } from "./stopped-broker.js";
+import { lossText } from "../../../src/cli/doctor/loss-text.ts";
+import type { Quire } from "../../../src/client/index.ts";
+import type { LossReport } from "../../../src/tools/doctor/recovery/loss-report.ts";
+import { planRecovery } from "../../../src/tools/doctor/recovery/plan-recovery.ts";
+import { makeSurvey, recover } from "../../../src/tools/doctor/recovery/recover.ts";
+import { decodeSurvey } from "../../../src/tools/doctor/recovery/survey.ts";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { WAIT_MS_MAX } from "../../support/until.ts";
+import { configOf, copyOfFolder, segmentOf, withBroker } from "./stopped-broker.ts";
 
 const address = `127.0.0.1:${(await freePorts(1))[0]}`;
 /**

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import { lossText } from "../../../src/cli/doctor/loss-text.js";
-import type { Quire } from "../../../src/client/index.js";
-import { decodeManifest } from "../../../src/core/broker/tiers/objects/manifest.js";
-import { recover } from "../../../src/tools/doctor/recovery/recover.js";
-import { until } from "../../support/until.js";
-import { configOf, copyOfFolder, LOGS, parent, segmentOf, withBroker } from "./stopped-broker.js";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import { lossText } from "../../../src/cli/doctor/loss-text.ts";
+import type { Quire } from "../../../src/client/index.ts";
+import { decodeManifest } from "../../../src/core/broker/tiers/objects/manifest.ts";
+import { recover } from "../../../src/tools/doctor/recovery/recover.ts";
+import { until } from "../../support/until.ts";
+import { configOf, copyOfFolder, LOGS, parent, segmentOf, withBroker } from "./stopped-broker.ts";
 
 const flagsOf = (store: string) => ({
   "tiering-store": store,

@@ -2,12 +2,12 @@
 import fs from "node:fs";
 import os from "node:os";
 import { join } from "node:path";
-import { connect, type Quire } from "../../../src/client/index.js";
-import { startBroker } from "../../../src/node/broker.js";
-import { resolve } from "../../../src/node/settings.js";
-import type { Config } from "../../../src/server/config/settings.js";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { WAIT_MS_MAX } from "../../support/until.js";
+import { connect, type Quire } from "../../../src/client/index.ts";
+import { startBroker } from "../../../src/node/broker.ts";
+import { resolve } from "../../../src/node/settings.ts";
+import type { Config } from "../../../src/server/config/settings.ts";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { WAIT_MS_MAX } from "../../support/until.ts";
 
 export const parent = fs.realpathSync(fs.mkdtempSync(join(os.tmpdir(), "quire-test-")));
 process.once("exit", () => fs.rmSync(parent, { recursive: true, force: true }));

@@ -5,9 +5,9 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { warningText } from "../../../src/cli/local/warning-text.js";
-import { BrokerProcess } from "../../../src/tools/local-cluster/broker-process.js";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
+import { warningText } from "../../../src/cli/local/warning-text.ts";
+import { BrokerProcess } from "../../../src/tools/local-cluster/broker-process.ts";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
 
 test("the error of a broker that does not start contains its last output, which is also in its log", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-local-"));
@@ -84,7 +84,7 @@ test("free ports are consecutive, below those of outgoing connections, and retur
 });
 
 test("different processes get different ports", async () => {
-  const script = `import { freePorts } from ${JSON.stringify(new URL("../../../src/tools/local-cluster/free-ports.js", import.meta.url).href)};
+  const script = `import { freePorts } from ${JSON.stringify(new URL("../../../src/tools/local-cluster/free-ports.ts", import.meta.url).href)};
     console.log(JSON.stringify(await freePorts(50)));
     process.stdin.once("data", () => process.exit());`;
   const run = (): { ports: Promise<number[]>; end: () => Promise<unknown> } => {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.js";
+import { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.ts";
 
 test("a new cluster fails with the error of a founder that does not start, although the other one waits for it", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-local-"));

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Range } from "../../../src/base/records/copied-batch.js";
-import { without } from "../../../src/tools/mirror/finished-jobs.js";
-import * as fc from "../../support/fast-check.js";
+import type { Range } from "../../../src/base/records/copied-batch.ts";
+import { without } from "../../../src/tools/mirror/finished-jobs.ts";
+import * as fc from "../../support/fast-check.ts";
 
 const offsetsOf = (ranges: readonly Range[]): number[] =>
   ranges.flatMap(({ from, to }) => Array.from({ length: to - from }, (_, at) => from + at));

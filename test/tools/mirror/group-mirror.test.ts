@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { Findings } from "../../../src/tools/mirror/findings.js";
-import { Mirror } from "../../../src/tools/mirror/mirror.js";
-import { quireSource } from "../../../src/tools/mirror/quire-source.js";
-import { topicChoice } from "../../../src/tools/mirror/topic-choice.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { clusterWithTopic } from "../../testing/support.js";
+import { stateKinds } from "../../../src/installed/state-kinds.ts";
+import { Findings } from "../../../src/tools/mirror/findings.ts";
+import { Mirror } from "../../../src/tools/mirror/mirror.ts";
+import { quireSource } from "../../../src/tools/mirror/quire-source.ts";
+import { topicChoice } from "../../../src/tools/mirror/topic-choice.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { clusterWithTopic } from "../../testing/support.ts";
 
 test("an unchanged position is set again every 10 minutes, which keeps its group from expiring in the target or brings it back", async (context) => {
   const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });

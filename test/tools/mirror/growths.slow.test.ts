@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { Findings } from "../../../src/tools/mirror/findings.js";
-import { Mirror } from "../../../src/tools/mirror/mirror.js";
-import { quireSource } from "../../../src/tools/mirror/quire-source.js";
-import { topicChoice } from "../../../src/tools/mirror/topic-choice.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { grow } from "../../support/growth.js";
-import { valuesIn } from "../../support/keyed-values.js";
-import { FENCES, KEY, type Side, side } from "../backup/grown-scene.js";
+import { stateKinds } from "../../../src/installed/state-kinds.ts";
+import { Findings } from "../../../src/tools/mirror/findings.ts";
+import { Mirror } from "../../../src/tools/mirror/mirror.ts";
+import { quireSource } from "../../../src/tools/mirror/quire-source.ts";
+import { topicChoice } from "../../../src/tools/mirror/topic-choice.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { grow } from "../../support/growth.ts";
+import { valuesIn } from "../../support/keyed-values.ts";
+import { FENCES, KEY, type Side, side } from "../backup/grown-scene.ts";
 
 /** @param lostAt the partition whose records the source never delivers, from the offset `lostFrom` on */
 function mirrorOf(context: TestContext, from: Side, to: Side, lostAt?: number, lostFrom = 0) {

@@ -5,15 +5,15 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { ReadRange } from "../../../src/client/copy/copier.js";
-import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { Findings } from "../../../src/tools/mirror/findings.js";
-import { Mirror } from "../../../src/tools/mirror/mirror.js";
-import type { MirrorSource } from "../../../src/tools/mirror/mirror-source.js";
-import { quireSource } from "../../../src/tools/mirror/quire-source.js";
-import { topicChoice } from "../../../src/tools/mirror/topic-choice.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { clusterWithTopic } from "../../testing/support.js";
+import type { ReadRange } from "../../../src/client/copy/copier.ts";
+import { stateKinds } from "../../../src/installed/state-kinds.ts";
+import { Findings } from "../../../src/tools/mirror/findings.ts";
+import { Mirror } from "../../../src/tools/mirror/mirror.ts";
+import type { MirrorSource } from "../../../src/tools/mirror/mirror-source.ts";
+import { quireSource } from "../../../src/tools/mirror/quire-source.ts";
+import { topicChoice } from "../../../src/tools/mirror/topic-choice.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { clusterWithTopic } from "../../testing/support.ts";
 
 const LOST =
   /^numbers: offset 1 of partition 0 has another record in the source than in the copy: the source has lost records/;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../src/base/errors.js";
-import { environmentOf, sideConnection } from "../../../src/cli/mirror/mirror-connection.js";
-import { type MirrorReport, statusLine } from "../../../src/cli/mirror/mirror-report.js";
-import { Findings } from "../../../src/tools/mirror/findings.js";
-import { shouldMove } from "../../../src/tools/mirror/group-mirror.js";
-import { topicChoice } from "../../../src/tools/mirror/topic-choice.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { environmentOf, sideConnection } from "../../../src/cli/mirror/mirror-connection.ts";
+import { type MirrorReport, statusLine } from "../../../src/cli/mirror/mirror-report.ts";
+import { Findings } from "../../../src/tools/mirror/findings.ts";
+import { shouldMove } from "../../../src/tools/mirror/group-mirror.ts";
+import { topicChoice } from "../../../src/tools/mirror/topic-choice.ts";
 
 test("a side gets its own variables, and neither those of the other side nor the plain ones", () => {
   const environment = {

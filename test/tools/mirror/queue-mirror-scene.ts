@@ -1,12 +1,12 @@
 import type { TestContext } from "node:test";
-import type { Quire } from "../../../src/client/index.js";
-import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { Findings } from "../../../src/tools/mirror/findings.js";
-import { Mirror } from "../../../src/tools/mirror/mirror.js";
-import { quireSource } from "../../../src/tools/mirror/quire-source.js";
-import { topicChoice } from "../../../src/tools/mirror/topic-choice.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { clusterWithTopic } from "../../testing/support.js";
+import type { Quire } from "../../../src/client/index.ts";
+import { stateKinds } from "../../../src/installed/state-kinds.ts";
+import { Findings } from "../../../src/tools/mirror/findings.ts";
+import { Mirror } from "../../../src/tools/mirror/mirror.ts";
+import { quireSource } from "../../../src/tools/mirror/quire-source.ts";
+import { topicChoice } from "../../../src/tools/mirror/topic-choice.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { clusterWithTopic } from "../../testing/support.ts";
 
 export function mirrorOf(context: TestContext, quire: Quire, pattern: string) {
   const lines: string[] = [];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { runMirror } from "../../../src/cli/mirror/run-mirror.js";
-import { mirrorOf, setUp } from "./queue-mirror-scene.js";
+import { runMirror } from "../../../src/cli/mirror/run-mirror.ts";
+import { mirrorOf, setUp } from "./queue-mirror-scene.ts";
 
 const SKIPS = /^queue group a of numbers: has unfinished jobs that workers in the target would not get[^\n]*$/;
 

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import avro from "avsc";
 import protobuf from "protobufjs";
-import { registryAddress } from "../../../src/tools/registry/fetch-schema.js";
-import { RecordDecoder } from "../../../src/tools/registry/record-decoder.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { framed, startRegistry } from "./mock-registry.js";
+import { registryAddress } from "../../../src/tools/registry/fetch-schema.ts";
+import { RecordDecoder } from "../../../src/tools/registry/record-decoder.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { framed, startRegistry } from "./mock-registry.ts";
 
 const avroOf = (schema: unknown, more = {}) => ({ schema: JSON.stringify(schema), ...more });
 const recordOf = (name: string, fields: object) => ({

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import dns from "node:dns";
 import { type TestContext, test } from "node:test";
 import * as grpc from "@grpc/grpc-js";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { clientChannelOptions } from "../../../src/wire/channel-options.js";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { clientChannelOptions } from "../../../src/wire/channel-options.ts";
 
 /** Less than the 30 s that gRPC waits by default between two look-ups of a name. */
 const RECONNECT_MS_MAX = 20_000;

@@ -4,14 +4,14 @@ import { once } from "node:events";
 import { Writable } from "node:stream";
 import { type TestContext, test } from "node:test";
 import type { ServerDuplexStream } from "@grpc/grpc-js";
-import { KIB } from "../../../src/base/limits.js";
-import { peerService } from "../../../src/core/links/peer-service.js";
-import { openBidi } from "../../../src/wire/call.js";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { partsWriter } from "../../../src/wire/channel/parts-writer.js";
-import { peerChannelOptions, peerServerOptions } from "../../../src/wire/channel-options.js";
-import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
-import { listen, until } from "../../core/links/peer-harness.js";
+import { KIB } from "../../../src/base/limits.ts";
+import { peerService } from "../../../src/core/links/peer-service.ts";
+import { openBidi } from "../../../src/wire/call.ts";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { partsWriter } from "../../../src/wire/channel/parts-writer.ts";
+import { peerChannelOptions, peerServerOptions } from "../../../src/wire/channel-options.ts";
+import { GrpcServer } from "../../../src/wire/server/grpc-server.ts";
+import { listen, until } from "../../core/links/peer-harness.ts";
 
 /** Opens a stream whose first message the server has answered. */
 async function answeredCall(t: TestContext) {

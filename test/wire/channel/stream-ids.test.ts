@@ -3,9 +3,9 @@ import { once } from "node:events";
 import http2 from "node:http2";
 import type { Duplex } from "node:stream";
 import { test } from "node:test";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { clientChannelOptions } from "../../../src/wire/channel-options.js";
-import { bindServer, GrpcServer } from "../../../src/wire/server/grpc-server.js";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { clientChannelOptions } from "../../../src/wire/channel-options.ts";
+import { bindServer, GrpcServer } from "../../../src/wire/server/grpc-server.ts";
 
 const bytes = (value: Buffer): Buffer => value;
 

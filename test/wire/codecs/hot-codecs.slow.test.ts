@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MethodDefinition } from "@grpc/proto-loader";
-import { fetchRequestCodec, fetchResponseCodec } from "../../../src/wire/codecs/fetch-codec.js";
-import { produceRequestCodec, produceResponseCodec } from "../../../src/wire/codecs/produce-codec.js";
-import { subscribeRequestCodec, subscribeResponseCodec } from "../../../src/wire/codecs/subscribe-codec.js";
-import { workRequestCodec, workResponseCodec } from "../../../src/wire/codecs/work-codec.js";
-import type { Codec } from "../../../src/wire/method.js";
-import { MalformedError } from "../../../src/wire/protobuf/proto-reader.js";
-import { produceService, transactionService } from "../../../src/wire/services.js";
-import * as fc from "../../support/fast-check.js";
-import { loadProto, publicProtoFiles } from "../../support/load-proto.js";
-import * as arbitraries from "../message-arbitraries.js";
-import { plainWorkRequestCodec } from "../plain-work-codec.js";
+import { fetchRequestCodec, fetchResponseCodec } from "../../../src/wire/codecs/fetch-codec.ts";
+import { produceRequestCodec, produceResponseCodec } from "../../../src/wire/codecs/produce-codec.ts";
+import { subscribeRequestCodec, subscribeResponseCodec } from "../../../src/wire/codecs/subscribe-codec.ts";
+import { workRequestCodec, workResponseCodec } from "../../../src/wire/codecs/work-codec.ts";
+import type { Codec } from "../../../src/wire/method.ts";
+import { MalformedError } from "../../../src/wire/protobuf/proto-reader.ts";
+import { produceService, transactionService } from "../../../src/wire/services.ts";
+import * as fc from "../../support/fast-check.ts";
+import { loadProto, publicProtoFiles } from "../../support/load-proto.ts";
+import * as arbitraries from "../message-arbitraries.ts";
+import { plainWorkRequestCodec } from "../plain-work-codec.ts";
 
 interface Generated {
   readonly encode: (message: object) => Buffer;

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MessageTypeDefinition } from "@grpc/proto-loader";
-import { QuireError } from "../../../src/base/errors.js";
-import { walkRecords } from "../../../src/base/records/records-walk.js";
-import { RecordsCursor, RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
-import * as fc from "../../support/fast-check.js";
-import { loadProto, publicProtoFiles } from "../../support/load-proto.js";
-import { bytes, record, text } from "../message-arbitraries.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { walkRecords } from "../../../src/base/records/records-walk.ts";
+import { RecordsCursor, RecordsEncoder } from "../../../src/wire/codecs/records-codec.ts";
+import * as fc from "../../support/fast-check.ts";
+import { loadProto, publicProtoFiles } from "../../support/load-proto.ts";
+import { bytes, record, text } from "../message-arbitraries.ts";
 
 interface PlainRecord {
   readonly key?: Buffer;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compressFrameSync } from "lz4-napi";
-import { MIB } from "../../../src/base/limits.js";
-import { BatchCompressor } from "../../../src/client/compression/batch-compressor.js";
-import { type Codec, type CodecName, loadCodec, loadUncompress } from "../../../src/wire/compression/codecs.js";
-import { lz4FrameBytes } from "../../../src/wire/compression/lz4-frame.js";
-import * as fc from "../../support/fast-check.js";
+import { MIB } from "../../../src/base/limits.ts";
+import { BatchCompressor } from "../../../src/client/compression/batch-compressor.ts";
+import { type Codec, type CodecName, loadCodec, loadUncompress } from "../../../src/wire/compression/codecs.ts";
+import { lz4FrameBytes } from "../../../src/wire/compression/lz4-frame.ts";
+import * as fc from "../../support/fast-check.ts";
 
 const NAMES: readonly CodecName[] = ["gzip", "lz4", "zstd"];
 

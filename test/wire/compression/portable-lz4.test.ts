@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { compressFrameSync, decompressFrameSync } from "lz4-napi";
-import { compressLz4, uncompressLz4 } from "../../../src/wire/compression/portable-lz4.js";
-import * as fc from "../../support/fast-check.js";
+import { compressLz4, uncompressLz4 } from "../../../src/wire/compression/portable-lz4.ts";
+import * as fc from "../../support/fast-check.ts";
 
 const noise = (bytes: number): Buffer => createHash("shake128", { outputLength: bytes }).update(`${bytes}`).digest();
 const lengths = fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 65_500, max: 65_600 }));

@@ -4,14 +4,14 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import * as grpc from "@grpc/grpc-js";
-import { QuireError } from "../../../src/base/errors.js";
-import { systemClock } from "../../../src/base/system-ports.js";
-import { callUnary, openBidi } from "../../../src/wire/call.js";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { clientChannelOptions } from "../../../src/wire/channel-options.js";
-import { dialHttp2 } from "../../../src/wire/http2/http2-channel.js";
-import type { BidiMethod, UnaryMethod } from "../../../src/wire/method.js";
-import { fromGrpcError, toServiceError } from "../../../src/wire/status.js";
+import { QuireError } from "../../../src/base/errors.ts";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import { callUnary, openBidi } from "../../../src/wire/call.ts";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { clientChannelOptions } from "../../../src/wire/channel-options.ts";
+import { dialHttp2 } from "../../../src/wire/http2/http2-channel.ts";
+import type { BidiMethod, UnaryMethod } from "../../../src/wire/method.ts";
+import { fromGrpcError, toServiceError } from "../../../src/wire/status.ts";
 
 const serialize = (text: string): Buffer => Buffer.from(text);
 const codecs = {

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import protobuf from "protobufjs";
-import { peerService } from "../../../src/core/links/peer-service.js";
-import { MalformedRequest } from "../../../src/wire/method.js";
-import { MalformedError } from "../../../src/wire/protobuf/proto-reader.js";
-import { adminService } from "../../../src/wire/services.js";
-import { healthService } from "../../../src/wire/standard-services.js";
-import { field } from "../../fuzz/mutator.js";
-import { allServices } from "../../support/all-methods.js";
-import { protoRoot, publicProtoFiles } from "../../support/load-proto.js";
+import { peerService } from "../../../src/core/links/peer-service.ts";
+import { MalformedRequest } from "../../../src/wire/method.ts";
+import { MalformedError } from "../../../src/wire/protobuf/proto-reader.ts";
+import { adminService } from "../../../src/wire/services.ts";
+import { healthService } from "../../../src/wire/standard-services.ts";
+import { field } from "../../fuzz/mutator.ts";
+import { allServices } from "../../support/all-methods.ts";
+import { protoRoot, publicProtoFiles } from "../../support/load-proto.ts";
 
 const root = new protobuf.Root();
 root.resolvePath = (_from, path) => (path.startsWith("google/protobuf/") ? path : `${protoRoot}/${path}`);

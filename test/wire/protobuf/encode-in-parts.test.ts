@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type TestContext, test } from "node:test";
 import { Metadata, type ServerDuplexStream } from "@grpc/grpc-js";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { peerChannelOptions, peerServerOptions } from "../../../src/wire/channel-options.js";
-import { encode, encodeInParts, type Sink } from "../../../src/wire/protobuf/proto-writer.js";
-import { bytesField, varintField } from "../../../src/wire/protobuf/tags.js";
-import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
-import { listen, until } from "../../core/links/peer-harness.js";
-import * as fc from "../../support/fast-check.js";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { peerChannelOptions, peerServerOptions } from "../../../src/wire/channel-options.ts";
+import { encode, encodeInParts, type Sink } from "../../../src/wire/protobuf/proto-writer.ts";
+import { bytesField, varintField } from "../../../src/wire/protobuf/tags.ts";
+import { GrpcServer } from "../../../src/wire/server/grpc-server.ts";
+import { listen, until } from "../../core/links/peer-harness.ts";
+import * as fc from "../../support/fast-check.ts";
 
 function layout(sink: Sink, fields: readonly Buffer[]): void {
   for (const [at, field] of fields.entries()) {

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import type { Socket } from "node:net";
 import { type TestContext, test } from "node:test";
-import { listenNodeSockets } from "../../../src/server/listener/node-sockets.js";
-import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
-import { ProxyGate } from "../../../src/wire/proxy/proxy-gate.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { recordingLogger } from "../../support/recording-logger.js";
-import { until } from "../../support/until.js";
-import { connectRaw } from "../tls/tls-fixture.js";
-import { LOCAL_HEADER, TEXT_HEADER } from "./headers.js";
+import { listenNodeSockets } from "../../../src/server/listener/node-sockets.ts";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.ts";
+import { ProxyGate } from "../../../src/wire/proxy/proxy-gate.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { recordingLogger } from "../../support/recording-logger.ts";
+import { until } from "../../support/until.ts";
+import { connectRaw } from "../tls/tls-fixture.ts";
+import { LOCAL_HEADER, TEXT_HEADER } from "./headers.ts";
 
 /** A port that answers with the host of its client and the first bytes that it has read. */
 async function scene(context: TestContext, balancer = "127.0.0.0/8") {

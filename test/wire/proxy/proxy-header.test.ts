@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { inRanges, parseRange } from "../../../src/base/address-ranges.js";
-import { parseProxyHeader } from "../../../src/wire/proxy/proxy-header.js";
-import { binaryHeader, VALID_HEADERS } from "./headers.js";
+import { inRanges, parseRange } from "../../../src/base/address-ranges.ts";
+import { parseProxyHeader } from "../../../src/wire/proxy/proxy-header.ts";
+import { binaryHeader, VALID_HEADERS } from "./headers.ts";
 
 test("a header is incomplete until its last byte, and takes no byte after it", () => {
   for (const [header, client] of VALID_HEADERS) {

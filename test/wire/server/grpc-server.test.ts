@@ -3,11 +3,11 @@ import http2 from "node:http2";
 import net from "node:net";
 import { test } from "node:test";
 import { Client, credentials, type ServerWritableStream } from "@grpc/grpc-js";
-import { limits } from "../../../src/base/limits.js";
-import { systemClock } from "../../../src/base/system-ports.js";
-import { peerServerOptions } from "../../../src/wire/channel-options.js";
-import { GrpcServer, stopServer } from "../../../src/wire/server/grpc-server.js";
-import { listen, until } from "../../core/links/peer-harness.js";
+import { limits } from "../../../src/base/limits.ts";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import { peerServerOptions } from "../../../src/wire/channel-options.ts";
+import { GrpcServer, stopServer } from "../../../src/wire/server/grpc-server.ts";
+import { listen, until } from "../../core/links/peer-harness.ts";
 
 test("the server grants its wide receive window to streams and to the connection", async () => {
   const server = new GrpcServer(peerServerOptions);

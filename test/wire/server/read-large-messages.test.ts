@@ -3,14 +3,14 @@ import { randomBytes } from "node:crypto";
 import { Readable } from "node:stream";
 import { type TestContext, test } from "node:test";
 import type { ServerDuplexStream } from "@grpc/grpc-js";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import { peerService } from "../../../src/core/links/peer-service.js";
-import { openBidi } from "../../../src/wire/call.js";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { peerChannelOptions, peerServerOptions } from "../../../src/wire/channel-options.js";
-import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
-import { readLargeMessages } from "../../../src/wire/server/read-large-messages.js";
-import { listen, until } from "../../core/links/peer-harness.js";
+import { KIB, MIB } from "../../../src/base/limits.ts";
+import { peerService } from "../../../src/core/links/peer-service.ts";
+import { openBidi } from "../../../src/wire/call.ts";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { peerChannelOptions, peerServerOptions } from "../../../src/wire/channel-options.ts";
+import { GrpcServer } from "../../../src/wire/server/grpc-server.ts";
+import { readLargeMessages } from "../../../src/wire/server/read-large-messages.ts";
+import { listen, until } from "../../core/links/peer-harness.ts";
 
 interface Transfer {
   readonly sent: readonly Buffer[];

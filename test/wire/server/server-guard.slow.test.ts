@@ -5,19 +5,19 @@ import { connect } from "node:net";
 import { type TestContext, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import type * as grpc from "@grpc/grpc-js";
-import { KIB, limits, MIB } from "../../../src/base/limits.js";
-import { systemClock } from "../../../src/base/system-ports.js";
-import { dial } from "../../../src/wire/channel/grpc-channel.js";
-import { publicServerOptions } from "../../../src/wire/channel-options.js";
-import { connectionOf } from "../../../src/wire/server/call-connection.js";
-import { bindServer, GrpcServer } from "../../../src/wire/server/grpc-server.js";
-import { type StrangerLimits, strangerLimits } from "../../../src/wire/server/stranger-limits.js";
-import { fromGrpcError } from "../../../src/wire/status.js";
-import type { PortTls } from "../../../src/wire/tls/tls-gate.js";
-import type { ServerConnection } from "../../../src/wire/transport.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { until } from "../../support/until.js";
-import { connectRaw, HTTP2_PREFACE, materialOf, ours, pemOf, read } from "../tls/tls-fixture.js";
+import { KIB, limits, MIB } from "../../../src/base/limits.ts";
+import { systemClock } from "../../../src/base/system-ports.ts";
+import { dial } from "../../../src/wire/channel/grpc-channel.ts";
+import { publicServerOptions } from "../../../src/wire/channel-options.ts";
+import { connectionOf } from "../../../src/wire/server/call-connection.ts";
+import { bindServer, GrpcServer } from "../../../src/wire/server/grpc-server.ts";
+import { type StrangerLimits, strangerLimits } from "../../../src/wire/server/stranger-limits.ts";
+import { fromGrpcError } from "../../../src/wire/status.ts";
+import type { PortTls } from "../../../src/wire/tls/tls-gate.ts";
+import type { ServerConnection } from "../../../src/wire/transport.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { until } from "../../support/until.ts";
+import { connectRaw, HTTP2_PREFACE, materialOf, ours, pemOf, read } from "../tls/tls-fixture.ts";
 
 const [UNARY, BIDI, HEALTH_WATCH, REFLECTION] = [
   "/test.S/Unary",

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { limitFailureLog } from "../../../src/wire/tls/failure-log.js";
-import { FakeClock } from "../../support/fake-clock.js";
+import { limitFailureLog } from "../../../src/wire/tls/failure-log.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
 
 test("a failure is logged once a minute, a minute has at most 20 lines, and the next line counts the others", () => {
   const [clock, lines] = [new FakeClock(), [] as object[]];

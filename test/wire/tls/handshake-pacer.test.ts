@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { HandshakePacer } from "../../../src/wire/tls/handshake-pacer.js";
-import { FakeClock, settle } from "../../support/fake-clock.js";
+import { HandshakePacer } from "../../../src/wire/tls/handshake-pacer.ts";
+import { FakeClock, settle } from "../../support/fake-clock.ts";
 
 test("a flood of handshakes gets a fifth of the time after a first burst, in the order of arrival", async () => {
   const clock = new FakeClock(0);

@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
-import type { TlsMaterial } from "../../../src/wire/tls/tls-material.js";
-import { type CertificateFiles, makeCertificates } from "../../support/certificates.js";
+import type { TlsMaterial } from "../../../src/wire/tls/tls-material.ts";
+import { type CertificateFiles, makeCertificates } from "../../support/certificates.ts";
 
 export const folder = mkdtempSync(join(tmpdir(), "quire-tls-"));
 process.once("exit", () => rmSync(folder, { recursive: true, force: true }));

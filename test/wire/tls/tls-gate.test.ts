@@ -3,11 +3,11 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { connect } from "node:tls";
-import { securityOf } from "../../../src/wire/tls/connection-security.js";
-import { type PortTls, TlsGate } from "../../../src/wire/tls/tls-gate.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { until } from "../../support/until.js";
-import { connectRaw, connectTls, foreign, materialOf, ours, pemOf, read } from "./tls-fixture.js";
+import { securityOf } from "../../../src/wire/tls/connection-security.ts";
+import { type PortTls, TlsGate } from "../../../src/wire/tls/tls-gate.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { until } from "../../support/until.ts";
+import { connectRaw, connectTls, foreign, materialOf, ours, pemOf, read } from "./tls-fixture.ts";
 
 /** The header of a handshake record whose content never follows. */
 const STALLED_HANDSHAKE = Buffer.from([0x16, 3, 1, 1, 0]);

@@ -2,11 +2,11 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
-import { resolve } from "../../../src/node/settings.js";
-import { portsOf } from "../../../src/server/config/ports-of.js";
-import { ProtocolGate } from "../../../src/wire/wrong-port/protocol-gate.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { recordingLogger } from "../../support/recording-logger.js";
+import { resolve } from "../../../src/node/settings.ts";
+import { portsOf } from "../../../src/server/config/ports-of.ts";
+import { ProtocolGate } from "../../../src/wire/wrong-port/protocol-gate.ts";
+import { FakeClock } from "../../support/fake-clock.ts";
+import { recordingLogger } from "../../support/recording-logger.ts";
 
 const KAFKA_FLAGS = { "kafka-listen": "127.0.0.1:9092", "kafka-advertise": "localhost:19092" };
 export const GET = "GET / HTTP/1.1\r\n\r\n";

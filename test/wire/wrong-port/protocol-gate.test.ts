@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { until } from "../../support/until.js";
-import { GET, listen } from "./gate-scene.js";
+import { until } from "../../support/until.ts";
+import { GET, listen } from "./gate-scene.ts";
 
 test("the log names the advertised port for a Kafka client, once a minute", async (t) => {
   const { ask, warnings, clock } = await listen(t, "grpc");

@@ -1,4 +1,4 @@
-import type { CodePosition, Sample } from "./probe-messages.js";
+import type { CodePosition, Sample } from "./probe-messages.ts";
 
 /** Taking a stack costs as much as copying this many bytes. Smaller amounts are therefore sampled. */
 const SAMPLE_BYTES = 32 * 1024;

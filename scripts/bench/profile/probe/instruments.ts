@@ -1,9 +1,9 @@
 import { Session } from "node:inspector";
-import type { crc32 } from "../../../../src/base/algorithms/crc32.js";
-import { ByteCounter } from "./byte-counter.js";
-import { countBuffers } from "./count-buffers.js";
-import type { Instrument, Recordings } from "./probe-messages.js";
-import { readThreadTimes, threadTimesBetween } from "./thread-times.js";
+import type { crc32 } from "../../../../src/base/algorithms/crc32.ts";
+import { ByteCounter } from "./byte-counter.ts";
+import { countBuffers } from "./count-buffers.ts";
+import type { Instrument, Recordings } from "./probe-messages.ts";
+import { readThreadTimes, threadTimesBetween } from "./thread-times.ts";
 
 const SAMPLE_INTERVAL_US = 1_000;
 const HEAP_SAMPLE_BYTES = 16 * 1024;

@@ -6,11 +6,11 @@ import { subscribe } from "node:diagnostics_channel";
 import { connect } from "node:net";
 import { createInterface } from "node:readline";
 import { isMainThread } from "node:worker_threads";
-import type { checkBatch } from "../../../../src/core/broker/write/check-batch.js";
-import { type AnnouncedPhase, PHASE_CHANNEL } from "../../../../src/tools/bench/probes/announce-phase.js";
-import { countingChecksum, instruments } from "./instruments.js";
-import type { Instrument, ProbeMessage, ProbeRequest, Recorded } from "./probe-messages.js";
-import { type Wrappers, wrapFunctions } from "./wrap-functions.js";
+import type { checkBatch } from "../../../../src/core/broker/write/check-batch.ts";
+import { type AnnouncedPhase, PHASE_CHANNEL } from "../../../../src/tools/bench/probes/announce-phase.ts";
+import { countingChecksum, instruments } from "./instruments.ts";
+import type { Instrument, ProbeMessage, ProbeRequest, Recorded } from "./probe-messages.ts";
+import { type Wrappers, wrapFunctions } from "./wrap-functions.ts";
 
 /** Phases that only prepare the measured one, or are compared with it. */
 const SKIPPED_PHASES = ["filling", "before", "down", "without the topic", "after"];

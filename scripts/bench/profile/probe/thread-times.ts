@@ -1,6 +1,6 @@
 /** Reads the processor time of each thread of this process from Linux's `/proc`. */
 import { existsSync, opendirSync, readFileSync } from "node:fs";
-import type { ThreadKind, ThreadTime } from "./probe-messages.js";
+import type { ThreadKind, ThreadTime } from "./probe-messages.ts";
 
 const TASKS = "/proc/self/task";
 const TICKS_PER_SECOND = 100;

@@ -2,7 +2,7 @@
  * Lets the probe wrap two functions of Quire. The code for this is appended to their chunks while they are loaded, so
  * that a normal process has none of it, and all lines keep their numbers.
  */
-import Module from "node:module";
+import { registerHooks } from "node:module";
 
 const WRAPPERS = "quire.profile.wrappers";
 
@@ -10,7 +10,7 @@ const WRAPPERS = "quire.profile.wrappers";
  * The functions, and the modules that declare them. Both are in CommonJS chunks, because `quiremq/testing` contains
  * them.
  */
-const MODULES = { crc32: "base/algorithms/crc32.js", checkBatch: "core/broker/write/check-batch.js" } as const;
+const MODULES = { crc32: "base/algorithms/crc32.ts", checkBatch: "core/broker/write/check-batch.ts" } as const;
 
 /** Each gets a function of `MODULES`, and returns the one that all its callers use instead. */
 export type Wrappers = Readonly<Record<keyof typeof MODULES, (original: never) => unknown>>;
@@ -18,7 +18,7 @@ export type Wrappers = Readonly<Record<keyof typeof MODULES, (original: never) =
 /** Returns the chunk with a call of the wrapper for each function of `MODULES` that it declares. */
 export function withWrappers(chunk: string): string {
   const calls = Object.entries(MODULES).map(([name, file]) => {
-    if (!chunk.includes(`\n// dist/src/${file}\n`)) return "";
+    if (!chunk.includes(`\n// src/${file}\n`)) return "";
     if (!chunk.includes(`\nfunction ${name}(`))
       throw new Error(
         `${file} does not declare ${name} any more; update scripts/bench/profile/probe/wrap-functions.ts`,
@@ -28,14 +28,15 @@ export function withWrappers(chunk: string): string {
   return chunk + calls.join("");
 }
 
-/**
- * Applies to the chunks that are loaded afterwards. On Node 20, the public hooks of the loader do not reach `require`.
- */
+/** Applies to the chunks that are loaded afterwards. */
 export function wrapFunctions(wrappers: Wrappers): void {
   Reflect.set(globalThis, Symbol.for(WRAPPERS), wrappers);
-  const loader = Module.prototype as unknown as { _compile(source: string, file: string, ...rest: unknown[]): unknown };
-  const compile = loader._compile;
-  loader._compile = function (source, file, ...rest) {
-    return compile.call(this, file.endsWith(".cjs") ? withWrappers(source) : source, file, ...rest);
-  };
+  registerHooks({
+    load(url, context, nextLoad) {
+      const loaded = nextLoad(url, context);
+      return url.endsWith(".cjs") && loaded.source
+        ? { ...loaded, source: withWrappers(String(loaded.source)) }
+        : loaded;
+    },
+  });
 }

@@ -4,6 +4,6 @@ export {
   type QuireClientProxyOptions,
   QuireRecord,
   type QuireRecordOptions,
-} from "./quire-client-proxy.js";
-export { QuireContext } from "./quire-context.js";
-export { QUIRE_TRANSPORT, QuireServer, type QuireServerOptions } from "./quire-server.js";
+} from "./quire-client-proxy.ts";
+export { QuireContext } from "./quire-context.ts";
+export { QUIRE_TRANSPORT, QuireServer, type QuireServerOptions } from "./quire-server.ts";

@@ -1,5 +1,5 @@
 import { Logger as NestLogger } from "@nestjs/common";
-import type { Logger } from "../../../base/ports.js";
+import type { Logger } from "../../../base/ports.ts";
 
 /** Returns a logger for the client that writes to the application's logger. */
 export function nestLogger(bound: object = {}): Logger {

@@ -1,5 +1,5 @@
 import { fromEvent, isObservable, takeUntil } from "rxjs";
-import { QuireError, type RequestContext } from "../../index.js";
+import { QuireError, type RequestContext } from "../../index.ts";
 
 /** What a handler has produced: the values of its observable, and the error that has ended it. */
 export interface Outcome {

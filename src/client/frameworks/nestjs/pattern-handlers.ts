@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
 import type { MessageHandler } from "@nestjs/microservices";
-import { nestLogger } from "./nest-logger.js";
-import { collect, type Outcome } from "./outcome.js";
-import type { QuireContext } from "./quire-context.js";
+import { nestLogger } from "./nest-logger.ts";
+import { collect, type Outcome } from "./outcome.ts";
+import type { QuireContext } from "./quire-context.ts";
 
 /**
  * The handlers of one pattern. Nest chains those of an event: each calls its `next`, and joins both results. Up to Nest

@@ -1,4 +1,4 @@
-import { type CreateTopicOptions, json, type Quire, QuireError, type Serializer, type Topic } from "../../index.js";
+import { type CreateTopicOptions, json, type Quire, QuireError, type Serializer, type Topic } from "../../index.ts";
 
 export interface PatternTopicOptions {
   /**

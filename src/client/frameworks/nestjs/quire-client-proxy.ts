@@ -1,11 +1,11 @@
 import { ClientProxy, type ReadPacket, type WritePacket } from "@nestjs/microservices";
 import { lastValueFrom, type Observable } from "rxjs";
-import { type Quire, QuireError, type SendOptions, type SendResult, type Topic } from "../../index.js";
-import { headerList } from "../../produce/send-options.js";
-import { type ClientSource, type OpenedClient, openClient } from "../client-source.js";
-import { nestLogger } from "./nest-logger.js";
-import { OUTCOME, type Outcome, outcomeOf } from "./outcome.js";
-import { openTopic, type PatternTopicOptions, topicNameOf } from "./pattern-topics.js";
+import { type Quire, QuireError, type SendOptions, type SendResult, type Topic } from "../../index.ts";
+import { headerList } from "../../produce/send-options.ts";
+import { type ClientSource, type OpenedClient, openClient } from "../client-source.ts";
+import { nestLogger } from "./nest-logger.ts";
+import { OUTCOME, type Outcome, outcomeOf } from "./outcome.ts";
+import { openTopic, type PatternTopicOptions, topicNameOf } from "./pattern-topics.ts";
 
 export type QuireClientProxyOptions = ClientSource &
   PatternTopicOptions & {

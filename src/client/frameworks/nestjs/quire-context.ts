@@ -1,5 +1,5 @@
 import { BaseRpcContext } from "@nestjs/microservices";
-import type { Job, RequestContext } from "../../index.js";
+import type { Job, RequestContext } from "../../index.ts";
 
 /** What `@Ctx()` passes to a handler. */
 export class QuireContext extends BaseRpcContext<[pattern: string, delivery: Job<unknown> | RequestContext]> {

@@ -1,13 +1,13 @@
 import { EventEmitter } from "node:events";
 import { type CustomTransportStrategy, Server } from "@nestjs/microservices";
-import type { Job, Quire, RequestContext, RespondOptions, Topic, Worker, WorkOptions } from "../../index.js";
-import { refuse } from "../../options/option-checks.js";
-import { type ClientSource, type OpenedClient, openClient } from "../client-source.js";
-import { nestLogger } from "./nest-logger.js";
-import { lastValueOf, OUTCOME, type Outcome } from "./outcome.js";
-import { PatternHandlers } from "./pattern-handlers.js";
-import { openTopic, type PatternTopicOptions, payloadSerializer, topicNameOf } from "./pattern-topics.js";
-import { QuireContext } from "./quire-context.js";
+import type { Job, Quire, RequestContext, RespondOptions, Topic, Worker, WorkOptions } from "../../index.ts";
+import { refuse } from "../../options/option-checks.ts";
+import { type ClientSource, type OpenedClient, openClient } from "../client-source.ts";
+import { nestLogger } from "./nest-logger.ts";
+import { lastValueOf, OUTCOME, type Outcome } from "./outcome.ts";
+import { PatternHandlers } from "./pattern-handlers.ts";
+import { openTopic, type PatternTopicOptions, payloadSerializer, topicNameOf } from "./pattern-topics.ts";
+import { QuireContext } from "./quire-context.ts";
 
 /**
  * Binds a handler to Quire alone, in an application with several transports:

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { TLSSocket } from "node:tls";
-import type { ConsoleSecurity } from "../../console-security.js";
+import type { ConsoleSecurity } from "../../console-security.ts";
 
 /**
  * Returns the IP address from which a request comes. Headers such as `X-Forwarded-For` do not count, because any sender

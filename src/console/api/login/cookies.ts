@@ -4,7 +4,7 @@
  * tunnel.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { isEncrypted } from "./browser-connection.js";
+import { isEncrypted } from "./browser-connection.ts";
 
 /** Browsers accept a cookie with this prefix only over HTTPS, and only from its own host. */
 const SECURE_PREFIX = "__Host-";

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
-import { JWT_PREFIX } from "../../../base/access/access-names.js";
-import { splitBasic } from "../../../base/access/basic-credentials.js";
-import { HttpError } from "../api-error.js";
+import { JWT_PREFIX } from "../../../base/access/access-names.ts";
+import { splitBasic } from "../../../base/access/basic-credentials.ts";
+import { HttpError } from "../api-error.ts";
 
 /** The credentials of a person or a monitoring system, as options of `connect`. */
 export type Credentials =

@@ -1,10 +1,10 @@
-import type { Clock, Logger } from "../../../base/ports.js";
-import { type Caller, type Quire, QuireError, type Reason } from "../../../client/index.js";
-import { HttpError } from "../api-error.js";
-import type { Login } from "../client-options.js";
-import { SharedClient } from "../shared-client.js";
-import type { Credentials } from "./credentials.js";
-import { LoginThrottle } from "./login-throttle.js";
+import type { Clock, Logger } from "../../../base/ports.ts";
+import { type Caller, type Quire, QuireError, type Reason } from "../../../client/index.ts";
+import { HttpError } from "../api-error.ts";
+import type { Login } from "../client-options.ts";
+import { SharedClient } from "../shared-client.ts";
+import type { Credentials } from "./credentials.ts";
+import { LoginThrottle } from "./login-throttle.ts";
 
 /** Each check needs a client, and a password costs a broker some processor time. */
 const CHECKS_MAX = 16;

@@ -1,4 +1,4 @@
-import type { Clock } from "../../../base/ports.js";
+import type { Clock } from "../../../base/ports.ts";
 
 /** An address may fail this often in a row, and afterwards once in each interval. */
 const FAILURES_AT_ONCE = 5;

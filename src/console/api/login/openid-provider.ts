@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import * as oauth from "oauth4webapi";
-import { ALGORITHMS, CLOCK_TOLERANCE_SECONDS } from "../../../base/access/jwt-rules.js";
+import { ALGORITHMS, CLOCK_TOLERANCE_SECONDS } from "../../../base/access/jwt-rules.ts";
 import {
   askProvider,
   ClientRefused,
@@ -8,12 +8,12 @@ import {
   discoveryUrlOf,
   isProtected,
   type ProviderDocument,
-} from "../../../base/access/provider-requests.js";
-import type { Clock, Logger } from "../../../base/ports.js";
-import { systemClock } from "../../../base/system-ports.js";
-import type { OpenIdSettings } from "../../console-security.js";
-import { HttpError } from "../api-error.js";
-import { type Tokens, tokensOf, withDefaults } from "./token-answer.js";
+} from "../../../base/access/provider-requests.ts";
+import type { Clock, Logger } from "../../../base/ports.ts";
+import { systemClock } from "../../../base/system-ports.ts";
+import type { OpenIdSettings } from "../../console-security.ts";
+import { HttpError } from "../api-error.ts";
+import { type Tokens, tokensOf, withDefaults } from "./token-answer.ts";
 
 const ERROR_LENGTH_MAX = 300;
 const TIMEOUT_MS = 10_000;

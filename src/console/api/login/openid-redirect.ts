@@ -9,15 +9,15 @@
 
 import { createHash } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { Clock, Logger, Random } from "../../../base/ports.js";
-import type { LoginParameters, OpenIdSettings } from "../../console-security.js";
-import { HttpError } from "../api-error.js";
-import { Fields } from "../fields.js";
-import type { RedirectAnswer } from "../messages.js";
-import { redirectCookie } from "./cookies.js";
-import { type Credentials, digestOf } from "./credentials.js";
-import { type LoginValues, OpenIdProvider } from "./openid-provider.js";
-import { claimsOf, type Tokens } from "./token-answer.js";
+import type { Clock, Logger, Random } from "../../../base/ports.ts";
+import type { LoginParameters, OpenIdSettings } from "../../console-security.ts";
+import { HttpError } from "../api-error.ts";
+import { Fields } from "../fields.ts";
+import type { RedirectAnswer } from "../messages.ts";
+import { redirectCookie } from "./cookies.ts";
+import { type Credentials, digestOf } from "./credentials.ts";
+import { type LoginValues, OpenIdProvider } from "./openid-provider.ts";
+import { claimsOf, type Tokens } from "./token-answer.ts";
 
 /** A path of the console that fits into a cookie. */
 const RETURN_PATH = /^\/(?![/\\]|login\b)[!-~]{0,2000}$/;

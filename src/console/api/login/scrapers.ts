@@ -1,12 +1,12 @@
 import type { IncomingMessage } from "node:http";
-import { allows } from "../../../base/access/access.js";
-import { type Caller, QuireError } from "../../../client/index.js";
-import type { ConsoleSecurity } from "../../console-security.js";
-import { HttpError } from "../api-error.js";
-import type { SharedClient } from "../shared-client.js";
-import { addressOf, maySendSecrets, NEEDS_HTTPS } from "./browser-connection.js";
-import { credentialsOfHeader, digestOf } from "./credentials.js";
-import { callerOf, isRefusal, LoginCheck, type LoginCheckOptions } from "./login-check.js";
+import { allows } from "../../../base/access/access.ts";
+import { type Caller, QuireError } from "../../../client/index.ts";
+import type { ConsoleSecurity } from "../../console-security.ts";
+import { HttpError } from "../api-error.ts";
+import type { SharedClient } from "../shared-client.ts";
+import { addressOf, maySendSecrets, NEEDS_HTTPS } from "./browser-connection.ts";
+import { credentialsOfHeader, digestOf } from "./credentials.ts";
+import { callerOf, isRefusal, LoginCheck, type LoginCheckOptions } from "./login-check.ts";
 
 const SCRAPERS_MAX = 16;
 const CLIENT_IDLE_MS = 600_000;

@@ -1,8 +1,8 @@
-import type { Clock, Logger, Random, Timer } from "../../../base/ports.js";
-import { HttpError } from "../api-error.js";
-import type { SharedClient } from "../shared-client.js";
-import { Visitor } from "../visitor.js";
-import { digestOf } from "./credentials.js";
+import type { Clock, Logger, Random, Timer } from "../../../base/ports.ts";
+import { HttpError } from "../api-error.ts";
+import type { SharedClient } from "../shared-client.ts";
+import { Visitor } from "../visitor.ts";
+import { digestOf } from "./credentials.ts";
 
 const HOUR_MS = 3_600_000;
 /** An open page sends requests while it is visible. */

@@ -1,7 +1,7 @@
 /** Reads the answer of a provider's token endpoint. */
-import { spellingsOf } from "../../../base/access/jwt-rules.js";
-import { type ProviderDocument, parseDocument } from "../../../base/access/provider-requests.js";
-import type { OpenIdSettings } from "../../console-security.js";
+import { spellingsOf } from "../../../base/access/jwt-rules.ts";
+import { type ProviderDocument, parseDocument } from "../../../base/access/provider-requests.ts";
+import type { OpenIdSettings } from "../../console-security.ts";
 
 export interface Tokens {
   /** The token whose audience the brokers accept. */

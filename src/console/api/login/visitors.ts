@@ -1,20 +1,20 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { KIB } from "../../../base/limits.js";
-import type { Clock, Logger, Random } from "../../../base/ports.js";
-import type { Quire } from "../../../client/index.js";
-import type { ConsoleSecurity, LoginParameters } from "../../console-security.js";
-import { HttpError } from "../api-error.js";
-import type { Login } from "../client-options.js";
-import type { RedirectAnswer, SessionAnswer } from "../messages.js";
-import { readJsonBody } from "../request-body.js";
-import { SharedClient } from "../shared-client.js";
-import { Visitor } from "../visitor.js";
-import { addressOf, maySendSecrets, NEEDS_HTTPS } from "./browser-connection.js";
-import { sessionCookie } from "./cookies.js";
-import { credentialsOfBody } from "./credentials.js";
-import { callerOf, isRefusal, type LoginAttempt, LoginCheck } from "./login-check.js";
-import { OpenIdRedirect } from "./openid-redirect.js";
-import { Sessions, sessionEnded } from "./sessions.js";
+import { KIB } from "../../../base/limits.ts";
+import type { Clock, Logger, Random } from "../../../base/ports.ts";
+import type { Quire } from "../../../client/index.ts";
+import type { ConsoleSecurity, LoginParameters } from "../../console-security.ts";
+import { HttpError } from "../api-error.ts";
+import type { Login } from "../client-options.ts";
+import type { RedirectAnswer, SessionAnswer } from "../messages.ts";
+import { readJsonBody } from "../request-body.ts";
+import { SharedClient } from "../shared-client.ts";
+import { Visitor } from "../visitor.ts";
+import { addressOf, maySendSecrets, NEEDS_HTTPS } from "./browser-connection.ts";
+import { sessionCookie } from "./cookies.ts";
+import { credentialsOfBody } from "./credentials.ts";
+import { callerOf, isRefusal, type LoginAttempt, LoginCheck } from "./login-check.ts";
+import { OpenIdRedirect } from "./openid-redirect.ts";
+import { Sessions, sessionEnded } from "./sessions.ts";
 
 /** A JWT with many roles fits. */
 const LOGIN_BYTES_MAX = 32 * KIB;

@@ -1,8 +1,8 @@
-import { MIB } from "../../../base/limits.js";
-import type { Clock, Timer } from "../../../base/ports.js";
-import { type Quire, type Topic, text } from "../../../client/index.js";
-import { errorAnswer } from "../api-error.js";
-import type { Acknowledgement } from "../messages.js";
+import { MIB } from "../../../base/limits.ts";
+import type { Clock, Timer } from "../../../base/ports.ts";
+import { type Quire, type Topic, text } from "../../../client/index.ts";
+import { errorAnswer } from "../api-error.ts";
+import type { Acknowledgement } from "../messages.ts";
 
 const TOPIC = "playground-acknowledgements";
 const SEND_MS = 20;

@@ -1,11 +1,11 @@
-import { onAbort } from "../../../base/on-abort.js";
-import type { Clock } from "../../../base/ports.js";
-import { PLAYGROUND_ACTIONS, type Playground } from "../../playground.js";
-import { Fields } from "../fields.js";
-import { LineWriter } from "../line-writer.js";
-import type { Acknowledgement, PlaygroundAnswer } from "../messages.js";
-import type { Route } from "../routes.js";
-import { AcknowledgementSender } from "./acknowledgement-sender.js";
+import { onAbort } from "../../../base/on-abort.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { PLAYGROUND_ACTIONS, type Playground } from "../../playground.ts";
+import { Fields } from "../fields.ts";
+import { LineWriter } from "../line-writer.ts";
+import type { Acknowledgement, PlaygroundAnswer } from "../messages.ts";
+import type { Route } from "../routes.ts";
+import { AcknowledgementSender } from "./acknowledgement-sender.ts";
 
 /**
  * The requests with which the console of `quire dev` kills, pauses and starts brokers. All but the last need no broker.

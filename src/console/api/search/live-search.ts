@@ -1,10 +1,10 @@
-import type { Clock } from "../../../base/ports.js";
-import type { Topic } from "../../../client/index.js";
-import type { RecordDecoder } from "../../../tools/registry/record-decoder.js";
-import { LIST_PREVIEW_BYTES, recordOf } from "../data.js";
-import type { FoundRecord, SearchLine } from "../messages.js";
-import type { RecordMatcher } from "./record-matcher.js";
-import { SearchPace } from "./search-pace.js";
+import type { Clock } from "../../../base/ports.ts";
+import type { Topic } from "../../../client/index.ts";
+import type { RecordDecoder } from "../../../tools/registry/record-decoder.ts";
+import { LIST_PREVIEW_BYTES, recordOf } from "../data.ts";
+import type { FoundRecord, SearchLine } from "../messages.ts";
+import type { RecordMatcher } from "./record-matcher.ts";
+import { SearchPace } from "./search-pace.ts";
 
 /**
  * The interval at which new matches are sent, and the maximum number of them. Nobody can read more, and the newest ones

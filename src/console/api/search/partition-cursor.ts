@@ -1,8 +1,8 @@
-import type { ReceivedRecord } from "../../../client/index.js";
-import type { RecordDecoder } from "../../../tools/registry/record-decoder.js";
-import { LIST_PREVIEW_BYTES, recordOf } from "../data.js";
-import type { FoundRecord } from "../messages.js";
-import type { RecordMatcher } from "./record-matcher.js";
+import type { ReceivedRecord } from "../../../client/index.ts";
+import type { RecordDecoder } from "../../../tools/registry/record-decoder.ts";
+import { LIST_PREVIEW_BYTES, recordOf } from "../data.ts";
+import type { FoundRecord } from "../messages.ts";
+import type { RecordMatcher } from "./record-matcher.ts";
 
 /**
  * A match with its place in the order of the search, which lowers with the timestamp in a search backward. Lower places

@@ -1,5 +1,5 @@
-import type { ReceivedRecord } from "../../../client/index.js";
-import type { RecordDecoder } from "../../../tools/registry/record-decoder.js";
+import type { ReceivedRecord } from "../../../client/index.ts";
+import type { RecordDecoder } from "../../../tools/registry/record-decoder.ts";
 
 export type RecordMatcher = (record: ReceivedRecord<unknown>) => boolean;
 

@@ -1,12 +1,12 @@
-import type { Clock } from "../../../base/ports.js";
-import type { Topic } from "../../../client/index.js";
-import type { RecordDecoder } from "../../../tools/registry/record-decoder.js";
-import type { FoundRecord, SearchLine } from "../messages.js";
-import { timelyBatches } from "../timely-batches.js";
-import type { PartitionCursor } from "./partition-cursor.js";
-import type { RecordMatcher } from "./record-matcher.js";
-import { SearchPace } from "./search-pace.js";
-import { OFFSETS_TIMEOUT_MS } from "./search-plan.js";
+import type { Clock } from "../../../base/ports.ts";
+import type { Topic } from "../../../client/index.ts";
+import type { RecordDecoder } from "../../../tools/registry/record-decoder.ts";
+import type { FoundRecord, SearchLine } from "../messages.ts";
+import { timelyBatches } from "../timely-batches.ts";
+import type { PartitionCursor } from "./partition-cursor.ts";
+import type { RecordMatcher } from "./record-matcher.ts";
+import { SearchPace } from "./search-pace.ts";
+import { OFFSETS_TIMEOUT_MS } from "./search-plan.ts";
 
 /**
  * The maximum number of matches that wait for older or newer ones of other partitions, unless there are more

@@ -1,4 +1,4 @@
-import { refuseField } from "../fields.js";
+import { refuseField } from "../fields.ts";
 
 /** The state of a search that can be continued. */
 export interface ResumePoint {

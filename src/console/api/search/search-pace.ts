@@ -1,4 +1,4 @@
-import type { Clock } from "../../../base/ports.js";
+import type { Clock } from "../../../base/ports.ts";
 
 /** The time after which a search lets the event loop do other work. The console runs in the process of a broker. */
 const SLICE_MS = 5;

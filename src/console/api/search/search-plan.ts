@@ -1,12 +1,12 @@
-import type { Clock } from "../../../base/ports.js";
-import type { GrownTopic } from "../../../base/topics/growth.js";
-import { delay } from "../../../base/waiting.js";
-import type { Topic } from "../../../client/index.js";
-import type { RecordDecoder } from "../../../tools/registry/record-decoder.js";
-import type { OneAtATime } from "../one-at-a-time.js";
-import { PartitionCursor } from "./partition-cursor.js";
-import { type ResumePoint, resumeToken } from "./resume-token.js";
-import { partitionsOf, type SearchRequest, type SearchStart } from "./search-request.js";
+import type { Clock } from "../../../base/ports.ts";
+import type { GrownTopic } from "../../../base/topics/growth.ts";
+import { delay } from "../../../base/waiting.ts";
+import type { Topic } from "../../../client/index.ts";
+import type { RecordDecoder } from "../../../tools/registry/record-decoder.ts";
+import type { OneAtATime } from "../one-at-a-time.ts";
+import { PartitionCursor } from "./partition-cursor.ts";
+import { type ResumePoint, resumeToken } from "./resume-token.ts";
+import { partitionsOf, type SearchRequest, type SearchStart } from "./search-request.ts";
 
 /** The time limit for the offsets of all partitions, also for those of a time. */
 export const OFFSETS_TIMEOUT_MS = 10_000;

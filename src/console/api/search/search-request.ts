@@ -1,9 +1,9 @@
-import { partitionOfKey } from "../../../base/algorithms/murmur2.js";
-import { partitionNotFound } from "../../../base/refusals.js";
-import type { GrownTopic } from "../../../base/topics/growth.js";
-import { Fields, refuseField } from "../fields.js";
-import type { RecordQuery } from "../messages.js";
-import { parseResumeToken, type ResumePoint } from "./resume-token.js";
+import { partitionOfKey } from "../../../base/algorithms/murmur2.ts";
+import { partitionNotFound } from "../../../base/refusals.ts";
+import type { GrownTopic } from "../../../base/topics/growth.ts";
+import { Fields, refuseField } from "../fields.ts";
+import type { RecordQuery } from "../messages.ts";
+import { parseResumeToken, type ResumePoint } from "./resume-token.ts";
 
 type FieldName = keyof RecordQuery;
 const NAMES: readonly FieldName[] = ["partition", "from", "key", "allPartitions", "text", "limit", "scanMax", "resume"];

@@ -1,18 +1,18 @@
-import { MIB } from "../../../base/limits.js";
-import type { Clock } from "../../../base/ports.js";
-import { bytes, type Quire, type ReceivedRecord, type Topic } from "../../../client/index.js";
-import type { RecordDecoder } from "../../../tools/registry/record-decoder.js";
-import { errorAnswer } from "../api-error.js";
-import { explainWait } from "../explain-wait.js";
-import { LineWriter } from "../line-writer.js";
-import type { SearchLine } from "../messages.js";
-import { OneAtATime } from "../one-at-a-time.js";
-import type { Route, StreamRequest } from "../routes.js";
-import { followNewest } from "./live-search.js";
-import { recordMatcher } from "./record-matcher.js";
-import { RecordSearch } from "./record-search.js";
-import { partitionsOfTopic, planSearch, type SearchParts } from "./search-plan.js";
-import { parseSearch, partitionsOf, type SearchRequest } from "./search-request.js";
+import { MIB } from "../../../base/limits.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { bytes, type Quire, type ReceivedRecord, type Topic } from "../../../client/index.ts";
+import type { RecordDecoder } from "../../../tools/registry/record-decoder.ts";
+import { errorAnswer } from "../api-error.ts";
+import { explainWait } from "../explain-wait.ts";
+import { LineWriter } from "../line-writer.ts";
+import type { SearchLine } from "../messages.ts";
+import { OneAtATime } from "../one-at-a-time.ts";
+import type { Route, StreamRequest } from "../routes.ts";
+import { followNewest } from "./live-search.ts";
+import { recordMatcher } from "./record-matcher.ts";
+import { RecordSearch } from "./record-search.ts";
+import { partitionsOfTopic, planSearch, type SearchParts } from "./search-plan.ts";
+import { parseSearch, partitionsOf, type SearchRequest } from "./search-request.ts";
 
 /** The memory for batches that were read ahead, and for matches that wait for those of other partitions. */
 const SEARCH_MEMORY_BYTES = 6 * MIB;

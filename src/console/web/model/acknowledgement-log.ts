@@ -1,4 +1,4 @@
-import type { Acknowledgement } from "../../api/messages.js";
+import type { Acknowledgement } from "../../api/messages.ts";
 
 /** The chart covers this time, in steps. Each step shows its slowest acknowledgement. */
 const SPAN_MS = 60_000;

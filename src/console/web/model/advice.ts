@@ -2,7 +2,7 @@
  * Reads the commands in the remedy of a problem. They are read from its text, so an action has exactly the values that
  * the user sees, with brokers of any release.
  */
-import type { Problem } from "../../../client/index.js";
+import type { Problem } from "../../../client/index.ts";
 
 /**
  * The commands that the console carries out, or whose output one of its pages shows. The others need the files of a

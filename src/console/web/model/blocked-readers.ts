@@ -1,4 +1,4 @@
-import type { Problem } from "../../../client/index.js";
+import type { Problem } from "../../../client/index.ts";
 
 /** Whether the problem is an open transaction that holds up the readers of one of these topics. */
 export const blocksReadersOf = (

@@ -1,6 +1,6 @@
 /** The resources of brokers, for the page and for `quire top`. */
-import type { BrokerStatistics } from "../../../client/index.js";
-import { formatBytes, formatDuration, formatShare } from "./format.js";
+import type { BrokerStatistics } from "../../../client/index.ts";
+import { formatBytes, formatDuration, formatShare } from "./format.ts";
 
 /** A quantity by which brokers are compared. Differences below `least` do not matter. */
 export interface Quantity {

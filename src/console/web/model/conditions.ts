@@ -1,6 +1,6 @@
 /** The conditions of topics and consumer groups in words, for the page and for `quire top`. */
-import type { GroupStatistics, TopicStatistics } from "../../../client/index.js";
-import { formatCount, formatDuration, formatRate, plural, UNKNOWN } from "./format.js";
+import type { GroupStatistics, TopicStatistics } from "../../../client/index.ts";
+import { formatCount, formatDuration, formatRate, plural, UNKNOWN } from "./format.ts";
 
 export interface ConditionText {
   readonly severity: "good" | "warning" | "bad";

@@ -1,5 +1,5 @@
 /** Texts about connections, which the page and `quire connection` share. */
-import type { ConnectionDescription, ConnectionPage, ConnectionSubscription } from "../../../client/index.js";
+import type { ConnectionDescription, ConnectionPage, ConnectionSubscription } from "../../../client/index.ts";
 
 const KINDS: Readonly<Record<ConnectionSubscription["kind"], string>> = {
   topic: "topic",

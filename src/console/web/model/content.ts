@@ -1,5 +1,5 @@
-import type { Data, NewData } from "../../api/messages.js";
-import { base64Of, bytesOfHex } from "./hex.js";
+import type { Data, NewData } from "../../api/messages.ts";
+import { base64Of, bytesOfHex } from "./hex.ts";
 
 /** A key, a value or the value of a header while it is edited. */
 export interface Content {

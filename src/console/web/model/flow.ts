@@ -1,5 +1,5 @@
 /** Decides which jobs of a flow the graph draws. */
-import type { FlowDescription, FlowJobState, JobPlace } from "../../../client/index.js";
+import type { FlowDescription, FlowJobState, JobPlace } from "../../../client/index.ts";
 
 /** More children than this are bundled by state. */
 const SIBLINGS_MAX = 6;

@@ -1,7 +1,7 @@
 /** Times as text, and the formats of numbers from `base`. */
-import { isKnown, type Maybe, UNKNOWN } from "../../../base/text/format.js";
+import { isKnown, type Maybe, UNKNOWN } from "../../../base/text/format.ts";
 
-export * from "../../../base/text/format.js";
+export * from "../../../base/text/format.ts";
 
 export type Zone = "local" | "UTC";
 

@@ -1,7 +1,7 @@
 /** Texts about growths, which the page and `quire topic` share. */
-import { formatCount } from "../../../base/text/format.js";
-import { ancestorsOf, type GrownTopic } from "../../../base/topics/growth.js";
-import type { GrowthOutlook } from "../../api/messages.js";
+import { formatCount } from "../../../base/text/format.ts";
+import { ancestorsOf, type GrownTopic } from "../../../base/topics/growth.ts";
+import type { GrowthOutlook } from "../../api/messages.ts";
 
 const OUTLOOK_TITLES = {
   unordered: "The order is not kept for these clients:",

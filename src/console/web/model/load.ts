@@ -1,7 +1,7 @@
 /** Texts about the sources of load, which the page and `quire top` share. */
-import { shownUser } from "../../../base/load/load-source.js";
-import type { ClusterLoad, LoadSource } from "../../../client/index.js";
-import { missingBrokerTexts } from "./connections.js";
+import { shownUser } from "../../../base/load/load-source.ts";
+import type { ClusterLoad, LoadSource } from "../../../client/index.ts";
+import { missingBrokerTexts } from "./connections.ts";
 
 export const sourceName = ({ kind, name }: LoadSource): string => (kind === "user" ? shownUser(name) : name);
 

@@ -2,8 +2,8 @@
  * Says which changes of a topic are accepted but not in effect, and what they wait for. The page and the command line
  * use the same sentences.
  */
-import type { PartitionDescription, ReplicaCondition, TopicDescription } from "../../../client/index.js";
-import { formatCount, plural } from "./format.js";
+import type { PartitionDescription, ReplicaCondition, TopicDescription } from "../../../client/index.ts";
+import { formatCount, plural } from "./format.ts";
 
 type Quorums = NonNullable<PartitionDescription["quorumsInEffect"]>;
 type Topic = Quorums & Pick<TopicDescription, "name" | "partitionStates">;

@@ -1,7 +1,7 @@
 /** Joins the problems of one kind into one entry, for the console and the command line. */
-import { groupBy } from "../../../base/algorithms/group-by.js";
-import type { Problem } from "../../../client/index.js";
-import { formatCount } from "./format.js";
+import { groupBy } from "../../../base/algorithms/group-by.ts";
+import type { Problem } from "../../../client/index.ts";
+import { formatCount } from "./format.ts";
 
 /** Describes several problems of a kind. `#` is their number. */
 const HEADLINES: Readonly<Record<string, string>> = {

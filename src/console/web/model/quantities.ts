@@ -1,6 +1,6 @@
 /** Numbers as the text of a field. */
-import { formatBytes, formatDuration } from "../../../base/text/exact-units.js";
-import { parseBytes, parseCount, parseDuration } from "../../../base/text/parse-units.js";
+import { formatBytes, formatDuration } from "../../../base/text/exact-units.ts";
+import { parseBytes, parseCount, parseDuration } from "../../../base/text/parse-units.ts";
 
 export interface Quantity {
   /** Never rounds, so that `parse` returns the same number. */

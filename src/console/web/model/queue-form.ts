@@ -1,15 +1,15 @@
 /** The settings of a queue group as the texts of a form, and back. */
 
-import { normalFilter } from "../../../base/filters/filter.js";
+import { normalFilter } from "../../../base/filters/filter.ts";
 import {
   asOptions,
   type NamedQueueSetting,
   queueSettingRows,
   type SettingField,
-} from "../../../base/queues/queue-setting-rows.js";
-import { isNumeric } from "../../../base/settings/setting-row.js";
-import type { QueueOptions, QueueSummary } from "../../../client/index.js";
-import { COUNT, DURATION, type Quantity, SIZE } from "./quantities.js";
+} from "../../../base/queues/queue-setting-rows.ts";
+import { isNumeric } from "../../../base/settings/setting-row.ts";
+import type { QueueOptions, QueueSummary } from "../../../client/index.ts";
+import { COUNT, DURATION, type Quantity, SIZE } from "./quantities.ts";
 
 interface Setting {
   /** The place in `QueueOptions`. */

@@ -1,20 +1,20 @@
 /** Queue groups, jobs and schedules in words, for the page and for the command line. */
 
-import { describeFilter } from "../../../base/filters/filter.js";
-import { abandonTimeOf, isAbandonable } from "../../../base/queues/abandonment-rules.js";
-import { QUEUE_BEHIND_MS } from "../../../base/queues/job-states.js";
-import { formatBytes, formatDuration as formatExactly } from "../../../base/text/exact-units.js";
-import type { DisplayName } from "../../../base/topics/display-name.js";
-import { describeWait } from "../../../base/topics/partition-wait.js";
+import { describeFilter } from "../../../base/filters/filter.ts";
+import { abandonTimeOf, isAbandonable } from "../../../base/queues/abandonment-rules.ts";
+import { QUEUE_BEHIND_MS } from "../../../base/queues/job-states.ts";
+import { formatBytes, formatDuration as formatExactly } from "../../../base/text/exact-units.ts";
+import type { DisplayName } from "../../../base/topics/display-name.ts";
+import { describeWait } from "../../../base/topics/partition-wait.ts";
 import type {
   JobPlace,
   QueueDescription,
   QueueSummary,
   QueueTotals,
   ScheduleDescription,
-} from "../../../client/index.js";
-import type { ConditionText } from "./conditions.js";
-import { formatCount, formatDuration, type Maybe, plural, UNKNOWN } from "./format.js";
+} from "../../../client/index.ts";
+import type { ConditionText } from "./conditions.ts";
+import { formatCount, formatDuration, type Maybe, plural, UNKNOWN } from "./format.ts";
 
 interface Reported {
   readonly unreportedPartitions: number;

@@ -1,5 +1,5 @@
-import type { TopicDescription } from "../../../client/index.js";
-import { formatBytes, formatDuration } from "./format.js";
+import type { TopicDescription } from "../../../client/index.ts";
+import { formatBytes, formatDuration } from "./format.ts";
 
 /** How long records are kept, in words. */
 export function retention({ retentionMs = 0, retentionBytes = 0, tiered }: TopicDescription["settings"]): string {

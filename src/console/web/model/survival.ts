@@ -2,8 +2,8 @@
  * Plays through failures of the brokers that have the replicas of one partition, by the rules in
  * `base/topics/tolerance.ts`.
  */
-import type { QuorumSettings } from "../../../base/topics/quorum-settings.js";
-import { type Flush, tolerance } from "../../../base/topics/tolerance.js";
+import type { QuorumSettings } from "../../../base/topics/quorum-settings.ts";
+import { type Flush, tolerance } from "../../../base/topics/tolerance.ts";
 
 /** `lost`: the broker is down, and its disk with the replica is gone for good. */
 export type BrokerFate = "up" | "down" | "lost";

@@ -1,7 +1,7 @@
 /** Decides the texts, the order and the lines of the picture of a topic's writers and readers. */
-import type { TopicParty, TopicTraffic } from "../../../client/index.js";
-import { missingBrokerTexts } from "./connections.js";
-import { formatCount, formatDuration, lagBound, plural } from "./format.js";
+import type { TopicParty, TopicTraffic } from "../../../client/index.ts";
+import { missingBrokerTexts } from "./connections.ts";
+import { formatCount, formatDuration, lagBound, plural } from "./format.ts";
 
 export type Side = "writers" | "readers";
 

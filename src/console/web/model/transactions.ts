@@ -1,7 +1,7 @@
 /** Texts about open transactions, for the console and the command line. */
 
-import type { OpenTransaction, TransactionList } from "../../../client/index.js";
-import { formatCount, plural } from "./format.js";
+import type { OpenTransaction, TransactionList } from "../../../client/index.ts";
+import { formatCount, plural } from "./format.ts";
 
 const PARTITIONS_NAMED = 3;
 

@@ -1,13 +1,13 @@
-import { Choice } from "../parts/choice.js";
-import { Page } from "../parts/page.js";
-import { NotPermitted } from "../parts/permitted.js";
-import { DESCRIBE_CLUSTER, lacks } from "../shell/rights.js";
-import { navigate } from "../shell/route.js";
-import { session } from "../shell/session.js";
-import { Quotas } from "./quotas.js";
-import { Rules } from "./rules.js";
-import { Tokens } from "./tokens.js";
-import { Users } from "./users.js";
+import { Choice } from "../parts/choice.tsx";
+import { Page } from "../parts/page.tsx";
+import { NotPermitted } from "../parts/permitted.tsx";
+import { DESCRIBE_CLUSTER, lacks } from "../shell/rights.ts";
+import { navigate } from "../shell/route.ts";
+import { session } from "../shell/session.ts";
+import { Quotas } from "./quotas.tsx";
+import { Rules } from "./rules.tsx";
+import { Tokens } from "./tokens.tsx";
+import { Users } from "./users.tsx";
 
 /** In a personal list, the brokers show every user its own rows. */
 const TABS = [

@@ -1,14 +1,14 @@
-import type { TopicDescription } from "../../../client/index.js";
-import type { GrowthOutlook, TopicAnswer } from "../../api/messages.js";
-import { factorProblem, unorderedTitle, waitingTitle } from "../model/growth.js";
-import { pendingPartitions } from "../model/pending-change.js";
-import { COUNT, problemOf } from "../model/quantities.js";
-import { ActionRow } from "../parts/confirm.js";
-import { CloseRow, Dialog, openDialog } from "../parts/dialog.js";
-import { Fetched } from "../parts/fetched.js";
-import { Field, useForm } from "../parts/field.js";
-import { toast } from "../parts/toast.js";
-import { pathOf, post } from "../shell/requests.js";
+import type { TopicDescription } from "../../../client/index.ts";
+import type { GrowthOutlook, TopicAnswer } from "../../api/messages.ts";
+import { factorProblem, unorderedTitle, waitingTitle } from "../model/growth.ts";
+import { pendingPartitions } from "../model/pending-change.ts";
+import { COUNT, problemOf } from "../model/quantities.ts";
+import { ActionRow } from "../parts/confirm.tsx";
+import { CloseRow, Dialog, openDialog } from "../parts/dialog.tsx";
+import { Fetched } from "../parts/fetched.tsx";
+import { Field, useForm } from "../parts/field.tsx";
+import { toast } from "../parts/toast.tsx";
+import { pathOf, post } from "../shell/requests.ts";
 
 const ORDERS = { keep: "Keep the order of each key", ignore: "Do not keep the order" };
 

@@ -1,13 +1,13 @@
 /** The dialogs that drain and replace brokers, and move partitions. */
-import type { MovePlan } from "../../../client/index.js";
-import { formatBytes, formatDuration, plural } from "../model/format.js";
-import { change } from "../parts/change.js";
-import { ActionRow, confirmChange } from "../parts/confirm.js";
-import { CloseRow, Dialog, openDialog } from "../parts/dialog.js";
-import { Fetched } from "../parts/fetched.js";
-import { Field, useForm } from "../parts/field.js";
-import { cluster } from "../shell/cluster.js";
-import { pathOf, withQuery } from "../shell/requests.js";
+import type { MovePlan } from "../../../client/index.ts";
+import { formatBytes, formatDuration, plural } from "../model/format.ts";
+import { change } from "../parts/change.ts";
+import { ActionRow, confirmChange } from "../parts/confirm.tsx";
+import { CloseRow, Dialog, openDialog } from "../parts/dialog.tsx";
+import { Fetched } from "../parts/fetched.tsx";
+import { Field, useForm } from "../parts/field.tsx";
+import { cluster } from "../shell/cluster.ts";
+import { pathOf, withQuery } from "../shell/requests.ts";
 
 export const drainBroker = (nodeId: number): void =>
   confirmChange({

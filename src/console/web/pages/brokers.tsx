@@ -1,22 +1,22 @@
 import { signal, useSignal } from "@preact/signals";
-import { byMachine, machineState } from "../../../base/cluster/by-machine.js";
-import type { BrokerStatistics } from "../../../client/index.js";
-import { diskUse, QUANTITIES, type Quantity } from "../model/broker-resources.js";
-import { standOuts } from "../model/comparison.js";
-import { formatByteRate, formatBytes, formatCount, formatDuration, formatShare, UNKNOWN } from "../model/format.js";
-import { HistoryChart, RangeChoice } from "../parts/history-chart.js";
-import { Condition } from "../parts/mark.js";
-import { Page } from "../parts/page.js";
-import { ActionButton } from "../parts/permitted.js";
-import { Loaded } from "../parts/state.js";
-import { type Column, Table } from "../parts/table.js";
-import { cluster } from "../shell/cluster.js";
-import { ALTER_CLUSTER } from "../shell/rights.js";
-import { route } from "../shell/route.js";
-import { resumeBroker } from "./broker-changes.js";
-import { Moves } from "./moves.js";
-import { Problems } from "./problems.js";
-import { Verification } from "./verification.js";
+import { byMachine, machineState } from "../../../base/cluster/by-machine.ts";
+import type { BrokerStatistics } from "../../../client/index.ts";
+import { diskUse, QUANTITIES, type Quantity } from "../model/broker-resources.ts";
+import { standOuts } from "../model/comparison.ts";
+import { formatByteRate, formatBytes, formatCount, formatDuration, formatShare, UNKNOWN } from "../model/format.ts";
+import { HistoryChart, RangeChoice } from "../parts/history-chart.tsx";
+import { Condition } from "../parts/mark.tsx";
+import { Page } from "../parts/page.tsx";
+import { ActionButton } from "../parts/permitted.tsx";
+import { Loaded } from "../parts/state.tsx";
+import { type Column, Table } from "../parts/table.tsx";
+import { cluster } from "../shell/cluster.ts";
+import { ALTER_CLUSTER } from "../shell/rights.ts";
+import { route } from "../shell/route.ts";
+import { resumeBroker } from "./broker-changes.tsx";
+import { Moves } from "./moves.tsx";
+import { Problems } from "./problems.tsx";
+import { Verification } from "./verification.tsx";
 
 const FREE_DISK: Quantity = {
   title: "Free disk",

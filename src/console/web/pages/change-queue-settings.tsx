@@ -1,11 +1,11 @@
-import { shownName } from "../../../base/topics/display-name.js";
-import type { QueueSummary } from "../../../client/index.js";
-import { queueChangeOf, queueFormOf, SETTING_GROUPS } from "../model/queue-form.js";
-import { ActionRow } from "../parts/confirm.js";
-import { Dialog, openDialog } from "../parts/dialog.js";
-import { Field, FieldGroup, useForm } from "../parts/field.js";
-import { toast } from "../parts/toast.js";
-import { changeQueue } from "./queue-changes.js";
+import { shownName } from "../../../base/topics/display-name.ts";
+import type { QueueSummary } from "../../../client/index.ts";
+import { queueChangeOf, queueFormOf, SETTING_GROUPS } from "../model/queue-form.ts";
+import { ActionRow } from "../parts/confirm.tsx";
+import { Dialog, openDialog } from "../parts/dialog.tsx";
+import { Field, FieldGroup, useForm } from "../parts/field.tsx";
+import { toast } from "../parts/toast.tsx";
+import { changeQueue } from "./queue-changes.tsx";
 
 export const changeQueueSettings = (queue: QueueSummary, onChange: () => void): void =>
   openDialog(<ChangeQueueSettings queue={queue} onChange={onChange} />);

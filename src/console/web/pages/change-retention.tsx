@@ -1,11 +1,11 @@
 import { type Signal, useSignal } from "@preact/signals";
-import type { TopicDescription } from "../../../client/index.js";
-import { formatBytes } from "../model/format.js";
-import { retention } from "../model/retention.js";
-import { ActionRow } from "../parts/confirm.js";
-import { Dialog, openDialog } from "../parts/dialog.js";
-import { toast } from "../parts/toast.js";
-import { pathOf, post } from "../shell/requests.js";
+import type { TopicDescription } from "../../../client/index.ts";
+import { formatBytes } from "../model/format.ts";
+import { retention } from "../model/retention.ts";
+import { ActionRow } from "../parts/confirm.tsx";
+import { Dialog, openDialog } from "../parts/dialog.tsx";
+import { toast } from "../parts/toast.tsx";
+import { pathOf, post } from "../shell/requests.ts";
 
 const DAY_MS = 86_400_000;
 const GB = 1e9;

@@ -1,5 +1,5 @@
-import type { ConnectionDescription, ConnectionSubscription } from "../../../client/index.js";
-import type { ClientRow, ClientsAnswer, JoinedConnections } from "../../api/messages.js";
+import type { ConnectionDescription, ConnectionSubscription } from "../../../client/index.ts";
+import type { ClientRow, ClientsAnswer, JoinedConnections } from "../../api/messages.ts";
 import {
   CLOSE_EFFECT,
   furtherText,
@@ -7,17 +7,17 @@ import {
   missingBrokerTexts,
   sortedSubscriptions,
   subscriptionName,
-} from "../model/connections.js";
-import { formatByteRate, formatCount, formatDuration, formatRate, plural, UNKNOWN } from "../model/format.js";
-import { confirmChange } from "../parts/confirm.js";
-import { usePageOf } from "../parts/names.js";
-import { Page } from "../parts/page.js";
-import { PagedTable } from "../parts/paged-table.js";
-import type { Column } from "../parts/table.js";
-import { toast } from "../parts/toast.js";
-import { pathOf, post, RequestError, withQuery } from "../shell/requests.js";
-import { mayChange, onCluster } from "../shell/rights.js";
-import { links, route } from "../shell/route.js";
+} from "../model/connections.ts";
+import { formatByteRate, formatCount, formatDuration, formatRate, plural, UNKNOWN } from "../model/format.ts";
+import { confirmChange } from "../parts/confirm.tsx";
+import { usePageOf } from "../parts/names.tsx";
+import { Page } from "../parts/page.tsx";
+import { PagedTable } from "../parts/paged-table.tsx";
+import type { Column } from "../parts/table.tsx";
+import { toast } from "../parts/toast.tsx";
+import { pathOf, post, RequestError, withQuery } from "../shell/requests.ts";
+import { mayChange, onCluster } from "../shell/rights.ts";
+import { links, route } from "../shell/route.ts";
 
 const SUBSCRIPTIONS_SHOWN = 3;
 

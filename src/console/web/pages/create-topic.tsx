@@ -1,12 +1,12 @@
 import { type Signal, useSignal } from "@preact/signals";
-import type { TopicDescription } from "../../../client/index.js";
-import { plural } from "../model/format.js";
-import { ActionRow } from "../parts/confirm.js";
-import { Dialog, openDialog } from "../parts/dialog.js";
-import { cluster } from "../shell/cluster.js";
-import { post } from "../shell/requests.js";
-import { lacks, onTopic, reasonOf } from "../shell/rights.js";
-import { links } from "../shell/route.js";
+import type { TopicDescription } from "../../../client/index.ts";
+import { plural } from "../model/format.ts";
+import { ActionRow } from "../parts/confirm.tsx";
+import { Dialog, openDialog } from "../parts/dialog.tsx";
+import { cluster } from "../shell/cluster.ts";
+import { post } from "../shell/requests.ts";
+import { lacks, onTopic, reasonOf } from "../shell/rights.ts";
+import { links } from "../shell/route.ts";
 
 const REPLICAS = 3;
 

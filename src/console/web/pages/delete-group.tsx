@@ -1,6 +1,6 @@
-import { confirmChange } from "../parts/confirm.js";
-import { post } from "../shell/requests.js";
-import { groupPath } from "./group-name.js";
+import { confirmChange } from "../parts/confirm.tsx";
+import { post } from "../shell/requests.ts";
+import { groupPath } from "./group-name.tsx";
 
 export const deleteGroup = (name: string, kafka: boolean): void =>
   confirmChange({

@@ -1,12 +1,12 @@
-import type { ListedSchedule, WholeSchedule } from "../../api/messages.js";
-import { DURATION, problemOf } from "../model/quantities.js";
-import { ActionRow } from "../parts/confirm.js";
-import { CloseRow, Dialog, openDialog } from "../parts/dialog.js";
-import { Fetched } from "../parts/fetched.js";
-import { Field, FieldGroup, useForm } from "../parts/field.js";
-import { toast } from "../parts/toast.js";
-import { pathOf, post } from "../shell/requests.js";
-import { isValidJob, JobFields, jobBodyOf, jobFormOf } from "./job-fields.js";
+import type { ListedSchedule, WholeSchedule } from "../../api/messages.ts";
+import { DURATION, problemOf } from "../model/quantities.ts";
+import { ActionRow } from "../parts/confirm.tsx";
+import { CloseRow, Dialog, openDialog } from "../parts/dialog.tsx";
+import { Fetched } from "../parts/fetched.tsx";
+import { Field, FieldGroup, useForm } from "../parts/field.tsx";
+import { toast } from "../parts/toast.tsx";
+import { pathOf, post } from "../shell/requests.ts";
+import { isValidJob, JobFields, jobBodyOf, jobFormOf } from "./job-fields.tsx";
 
 const OVERLAP = { allow: "send the next job anyway", skip: "skip the occurrence", wait: "wait until it is finished" };
 const MISSED = {

@@ -2,16 +2,16 @@
  * A flow as a tree from left to right. It consists of nested lists, so keyboards and screen readers need nothing else.
  */
 import { useSignal } from "@preact/signals";
-import type { FlowDescription, JobPlace, OnChildFailure } from "../../../client/index.js";
-import type { FlowAnswer } from "../../api/messages.js";
-import { type Bundle, bundlesOf, byState, countFailures, membersOf, pathTo } from "../model/flow.js";
-import { formatCount, plural } from "../model/format.js";
-import { formatJob } from "../model/queues.js";
-import { JobStateText } from "../parts/job-state.js";
-import { Failure } from "../parts/state.js";
-import { usePolled } from "../shell/polled.js";
-import { pathOf, withQuery } from "../shell/requests.js";
-import { links } from "../shell/route.js";
+import type { FlowDescription, JobPlace, OnChildFailure } from "../../../client/index.ts";
+import type { FlowAnswer } from "../../api/messages.ts";
+import { type Bundle, bundlesOf, byState, countFailures, membersOf, pathTo } from "../model/flow.ts";
+import { formatCount, plural } from "../model/format.ts";
+import { formatJob } from "../model/queues.ts";
+import { JobStateText } from "../parts/job-state.tsx";
+import { Failure } from "../parts/state.tsx";
+import { usePolled } from "../shell/polled.ts";
+import { pathOf, withQuery } from "../shell/requests.ts";
+import { links } from "../shell/route.ts";
 
 const POLL_MS = 5_000;
 /** The levels that are drawn at first. The page's job is on one of them. */

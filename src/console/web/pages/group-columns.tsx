@@ -1,10 +1,10 @@
 /** Columns about the lag of consumer groups, which several lists share. */
-import type { GroupStatistics } from "../../../client/index.js";
-import { lagTrend } from "../model/conditions.js";
-import { formatAbout, formatDuration, formatLag, formatRate } from "../model/format.js";
-import { Condition } from "../parts/mark.js";
-import type { Column } from "../parts/table.js";
-import { measuredMs } from "../shell/cluster.js";
+import type { GroupStatistics } from "../../../client/index.ts";
+import { lagTrend } from "../model/conditions.ts";
+import { formatAbout, formatDuration, formatLag, formatRate } from "../model/format.ts";
+import { Condition } from "../parts/mark.tsx";
+import type { Column } from "../parts/table.tsx";
+import { measuredMs } from "../shell/cluster.ts";
 
 export const behindColumn: Column<GroupStatistics> = {
   title: "Behind",

@@ -1,6 +1,6 @@
-import type { GroupMemberDescription } from "../../../client/index.js";
-import { formatCount, formatDuration, UNKNOWN } from "../model/format.js";
-import { type Column, Table } from "../parts/table.js";
+import type { GroupMemberDescription } from "../../../client/index.ts";
+import { formatCount, formatDuration, UNKNOWN } from "../model/format.ts";
+import { type Column, Table } from "../parts/table.tsx";
 
 const SHOWN_MAX = 100;
 /** Enough letters to find a member in a log. */

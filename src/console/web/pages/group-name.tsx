@@ -1,4 +1,4 @@
-import { pathOf, withQuery } from "../shell/requests.js";
+import { pathOf, withQuery } from "../shell/requests.ts";
 
 /** A Quire group and a Kafka group can have the same name. */
 export interface GroupId {

@@ -1,6 +1,6 @@
 import { useSignal } from "@preact/signals";
-import { describeFilter } from "../../../base/filters/filter.js";
-import { describeWait } from "../../../base/topics/partition-wait.js";
+import { describeFilter } from "../../../base/filters/filter.ts";
+import { describeWait } from "../../../base/topics/partition-wait.ts";
 import type {
   GroupDescription,
   GroupMemberDescription,
@@ -10,28 +10,28 @@ import type {
   Problem,
   StalledPartition,
   StatisticsPage,
-} from "../../../client/index.js";
-import { blocksReadersOf } from "../model/blocked-readers.js";
-import { formatAbout, formatCount, formatDuration, formatRate, formatTime, plural, UNKNOWN } from "../model/format.js";
-import { Figures } from "../parts/figures.js";
-import { HistoryChart } from "../parts/history-chart.js";
-import { Mark } from "../parts/mark.js";
-import { Page } from "../parts/page.js";
-import { ActionButton } from "../parts/permitted.js";
-import { Loaded } from "../parts/state.js";
-import { type Column, Table } from "../parts/table.js";
-import { measuredMs } from "../shell/cluster.js";
-import { usePolled } from "../shell/polled.js";
-import { zone } from "../shell/preferences.js";
-import { withQuery } from "../shell/requests.js";
-import { lacks, offersChanges, onGroup, onTopic } from "../shell/rights.js";
-import { links } from "../shell/route.js";
-import { deleteGroup } from "./delete-group.js";
-import { Trend } from "./group-columns.js";
-import { MemberName, Members, memberName } from "./group-members.js";
-import { groupPath, KafkaTag, ProtocolTag } from "./group-name.js";
-import { Problems, useProblems } from "./problems.js";
-import { resetGroup } from "./reset-group.js";
+} from "../../../client/index.ts";
+import { blocksReadersOf } from "../model/blocked-readers.ts";
+import { formatAbout, formatCount, formatDuration, formatRate, formatTime, plural, UNKNOWN } from "../model/format.ts";
+import { Figures } from "../parts/figures.tsx";
+import { HistoryChart } from "../parts/history-chart.tsx";
+import { Mark } from "../parts/mark.tsx";
+import { Page } from "../parts/page.tsx";
+import { ActionButton } from "../parts/permitted.tsx";
+import { Loaded } from "../parts/state.tsx";
+import { type Column, Table } from "../parts/table.tsx";
+import { measuredMs } from "../shell/cluster.ts";
+import { usePolled } from "../shell/polled.ts";
+import { zone } from "../shell/preferences.ts";
+import { withQuery } from "../shell/requests.ts";
+import { lacks, offersChanges, onGroup, onTopic } from "../shell/rights.ts";
+import { links } from "../shell/route.ts";
+import { deleteGroup } from "./delete-group.tsx";
+import { Trend } from "./group-columns.tsx";
+import { MemberName, Members, memberName } from "./group-members.tsx";
+import { groupPath, KafkaTag, ProtocolTag } from "./group-name.tsx";
+import { Problems, useProblems } from "./problems.tsx";
+import { resetGroup } from "./reset-group.tsx";
 
 const POLL_MS = 2_000;
 const PAGE = 100;

@@ -1,10 +1,10 @@
-import type { GroupStatistics } from "../../../client/index.js";
-import { Page } from "../parts/page.js";
-import { PagedTable } from "../parts/paged-table.js";
-import type { Column } from "../parts/table.js";
-import { links } from "../shell/route.js";
-import { behindColumn, lagColumn, membersColumn, processedColumn, trendColumn } from "./group-columns.js";
-import { GroupName, groupKey } from "./group-name.js";
+import type { GroupStatistics } from "../../../client/index.ts";
+import { Page } from "../parts/page.tsx";
+import { PagedTable } from "../parts/paged-table.tsx";
+import type { Column } from "../parts/table.tsx";
+import { links } from "../shell/route.ts";
+import { behindColumn, lagColumn, membersColumn, processedColumn, trendColumn } from "./group-columns.tsx";
+import { GroupName, groupKey } from "./group-name.tsx";
 
 const COLUMNS: readonly Column<GroupStatistics>[] = [
   { title: "Consumer group", order: "name", cell: (group) => <GroupName {...group} /> },

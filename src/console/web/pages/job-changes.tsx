@@ -1,17 +1,17 @@
 /** The dialogs that change jobs. Each calls `onChange` afterwards, so that the page shows the effect at once. */
 import { useSignal } from "@preact/signals";
-import { shownName } from "../../../base/topics/display-name.js";
-import type { JobPlace, QueueDescription } from "../../../client/index.js";
-import type { CancelAnswer, CountAnswer, ListedJob, ListedState } from "../../api/messages.js";
-import { parseTimeField, plural } from "../model/format.js";
-import { DURATION, problemOf } from "../model/quantities.js";
-import { countedJobs, formatJob } from "../model/queues.js";
-import { ActionRow, confirmChange } from "../parts/confirm.js";
-import { Dialog, openDialog } from "../parts/dialog.js";
-import { Field, useForm } from "../parts/field.js";
-import { toast } from "../parts/toast.js";
-import { zone } from "../shell/preferences.js";
-import { changeQueue, mayBePartial } from "./queue-changes.js";
+import { shownName } from "../../../base/topics/display-name.ts";
+import type { JobPlace, QueueDescription } from "../../../client/index.ts";
+import type { CancelAnswer, CountAnswer, ListedJob, ListedState } from "../../api/messages.ts";
+import { parseTimeField, plural } from "../model/format.ts";
+import { DURATION, problemOf } from "../model/quantities.ts";
+import { countedJobs, formatJob } from "../model/queues.ts";
+import { ActionRow, confirmChange } from "../parts/confirm.tsx";
+import { Dialog, openDialog } from "../parts/dialog.tsx";
+import { Field, useForm } from "../parts/field.tsx";
+import { toast } from "../parts/toast.tsx";
+import { zone } from "../shell/preferences.ts";
+import { changeQueue, mayBePartial } from "./queue-changes.tsx";
 
 type JobChange = (queue: QueueDescription, job: ListedJob, onChange: () => void) => void;
 

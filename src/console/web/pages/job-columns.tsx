@@ -1,13 +1,13 @@
 /** The columns of the lists of jobs. */
-import type { DeadReason } from "../../../client/index.js";
-import type { ListedJob, ListedState } from "../../api/messages.js";
-import { formatCount, formatShare, UNKNOWN } from "../model/format.js";
-import { formatPlace } from "../model/queues.js";
-import { FromNow } from "../parts/from-now.js";
-import { JobStateText } from "../parts/job-state.js";
-import { Condition } from "../parts/mark.js";
-import type { Column } from "../parts/table.js";
-import { KeyAndValue, Preview } from "./preview.js";
+import type { DeadReason } from "../../../client/index.ts";
+import type { ListedJob, ListedState } from "../../api/messages.ts";
+import { formatCount, formatShare, UNKNOWN } from "../model/format.ts";
+import { formatPlace } from "../model/queues.ts";
+import { FromNow } from "../parts/from-now.tsx";
+import { JobStateText } from "../parts/job-state.tsx";
+import { Condition } from "../parts/mark.tsx";
+import type { Column } from "../parts/table.tsx";
+import { KeyAndValue, Preview } from "./preview.tsx";
 
 /** A longer error is folded. */
 const ERROR_LENGTH = 90;

@@ -1,11 +1,11 @@
 /** The fields that a schedule and a new job share. */
 import { useMemo, useRef } from "preact/hooks";
-import { queueLimits } from "../../../base/limits.js";
-import type { WholeRecord } from "../../api/messages.js";
-import { type Content, converted, editable, isValidContent, newDataOf } from "../model/content.js";
-import { parseJsonTree } from "../model/json-tree.js";
-import { Choice } from "../parts/choice.js";
-import { type Bind, type Bound, Field, FieldGroup } from "../parts/field.js";
+import { queueLimits } from "../../../base/limits.ts";
+import type { WholeRecord } from "../../api/messages.ts";
+import { type Content, converted, editable, isValidContent, newDataOf } from "../model/content.ts";
+import { parseJsonTree } from "../model/json-tree.ts";
+import { Choice } from "../parts/choice.tsx";
+import { type Bind, type Bound, Field, FieldGroup } from "../parts/field.tsx";
 
 interface JobForm {
   readonly key: Content;

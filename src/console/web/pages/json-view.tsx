@@ -1,6 +1,6 @@
 import { useSignal } from "@preact/signals";
-import { formatCount, plural } from "../model/format.js";
-import type { JsonNode } from "../model/json-tree.js";
+import { formatCount, plural } from "../model/format.ts";
+import type { JsonNode } from "../model/json-tree.ts";
 
 /** Levels that are open at first. */
 const OPEN_LEVELS = 2;

@@ -1,12 +1,12 @@
-import type { ClusterLoad, LoadSource } from "../../../client/index.js";
-import { formatRate, formatShare, UNKNOWN } from "../model/format.js";
-import { missingLoadTexts, sourceName } from "../model/load.js";
-import { Page } from "../parts/page.js";
-import { Loaded } from "../parts/state.js";
-import { type Column, Table } from "../parts/table.js";
-import { usePolled } from "../shell/polled.js";
-import { mayChange, onCluster } from "../shell/rights.js";
-import { ClientName, CloseButton, ConnectionName } from "./connections.js";
+import type { ClusterLoad, LoadSource } from "../../../client/index.ts";
+import { formatRate, formatShare, UNKNOWN } from "../model/format.ts";
+import { missingLoadTexts, sourceName } from "../model/load.ts";
+import { Page } from "../parts/page.tsx";
+import { Loaded } from "../parts/state.tsx";
+import { type Column, Table } from "../parts/table.tsx";
+import { usePolled } from "../shell/polled.ts";
+import { mayChange, onCluster } from "../shell/rights.ts";
+import { ClientName, CloseButton, ConnectionName } from "./connections.tsx";
 
 const POLL_MS = 2_000;
 

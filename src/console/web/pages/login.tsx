@@ -1,11 +1,11 @@
 import { useSignal } from "@preact/signals";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
-import type { LoginRequest, SessionAnswer } from "../../api/messages.js";
-import { Choice } from "../parts/choice.js";
-import { Logo } from "../parts/logo.js";
-import { NeedsHttps } from "../parts/needs-https.js";
-import { messageOf, RequestError } from "../shell/requests.js";
-import { beginRedirect, logIn, logOut, redirectError } from "../shell/session.js";
+import type { LoginRequest, SessionAnswer } from "../../api/messages.ts";
+import { Choice } from "../parts/choice.tsx";
+import { Logo } from "../parts/logo.tsx";
+import { NeedsHttps } from "../parts/needs-https.tsx";
+import { messageOf, RequestError } from "../shell/requests.ts";
+import { beginRedirect, logIn, logOut, redirectError } from "../shell/session.ts";
 
 const WAYS = [
   { value: "password", text: "Password" },

@@ -1,10 +1,10 @@
-import { partitionTitle } from "../../../base/topics/display-name.js";
-import type { MoveDescription, MoveList } from "../../../client/index.js";
-import { formatBytes, plural } from "../model/format.js";
-import { Loaded } from "../parts/state.js";
-import { type Column, Table } from "../parts/table.js";
-import { Text } from "../parts/text.js";
-import { usePolled } from "../shell/polled.js";
+import { partitionTitle } from "../../../base/topics/display-name.ts";
+import type { MoveDescription, MoveList } from "../../../client/index.ts";
+import { formatBytes, plural } from "../model/format.ts";
+import { Loaded } from "../parts/state.tsx";
+import { type Column, Table } from "../parts/table.tsx";
+import { Text } from "../parts/text.tsx";
+import { usePolled } from "../shell/polled.ts";
 
 const POLL_MS = 2_000;
 

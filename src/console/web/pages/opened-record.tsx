@@ -1,16 +1,16 @@
 import type { ComponentChildren } from "preact";
-import type { Data, WholeRecord } from "../../api/messages.js";
-import { formatBytes, formatDay, formatInstant } from "../model/format.js";
-import { Fetched } from "../parts/fetched.js";
-import { toast } from "../parts/toast.js";
-import { copyText } from "../shell/copy-text.js";
-import { zone } from "../shell/preferences.js";
-import { pathOf } from "../shell/requests.js";
-import { mayChange, onTopic } from "../shell/rights.js";
-import { links } from "../shell/route.js";
-import { PREVIEW_LENGTH, Preview, readable } from "./preview.js";
-import { sendAgain } from "./send-record.js";
-import { isWhole, isWholeRecord, ValueView } from "./value-view.js";
+import type { Data, WholeRecord } from "../../api/messages.ts";
+import { formatBytes, formatDay, formatInstant } from "../model/format.ts";
+import { Fetched } from "../parts/fetched.tsx";
+import { toast } from "../parts/toast.tsx";
+import { copyText } from "../shell/copy-text.ts";
+import { zone } from "../shell/preferences.ts";
+import { pathOf } from "../shell/requests.ts";
+import { mayChange, onTopic } from "../shell/rights.ts";
+import { links } from "../shell/route.ts";
+import { PREVIEW_LENGTH, Preview, readable } from "./preview.tsx";
+import { sendAgain } from "./send-record.tsx";
+import { isWhole, isWholeRecord, ValueView } from "./value-view.tsx";
 
 /** One record with its whole key, value and headers. */
 export function OpenedRecord({

@@ -1,6 +1,6 @@
-import type { BrokerStatistics, GroupStatistics, StatisticsPage, TopicStatistics } from "../../../client/index.js";
-import type { ClusterAnswer } from "../../api/messages.js";
-import { diskUse } from "../model/broker-resources.js";
+import type { BrokerStatistics, GroupStatistics, StatisticsPage, TopicStatistics } from "../../../client/index.ts";
+import type { ClusterAnswer } from "../../api/messages.ts";
+import { diskUse } from "../model/broker-resources.ts";
 import {
   formatAbout,
   formatByteRate,
@@ -11,23 +11,23 @@ import {
   formatShare,
   plural,
   UNKNOWN,
-} from "../model/format.js";
-import { problemEntries } from "../model/problem-entries.js";
-import { Figures } from "../parts/figures.js";
-import { HistoryChart } from "../parts/history-chart.js";
-import { Mark } from "../parts/mark.js";
-import { Name, usePageOf } from "../parts/names.js";
-import { Page } from "../parts/page.js";
-import { Loaded } from "../parts/state.js";
-import { type Column, Table } from "../parts/table.js";
-import { cluster } from "../shell/cluster.js";
-import { usePolled } from "../shell/polled.js";
-import { DESCRIBE_CLUSTER, lacks, reasonOf } from "../shell/rights.js";
-import { links } from "../shell/route.js";
-import { behindColumn, trendColumn } from "./group-columns.js";
-import { GroupName, groupKey } from "./group-name.js";
-import { Problems, Sentence } from "./problems.js";
-import { NoTopics } from "./topics.js";
+} from "../model/format.ts";
+import { problemEntries } from "../model/problem-entries.ts";
+import { Figures } from "../parts/figures.tsx";
+import { HistoryChart } from "../parts/history-chart.tsx";
+import { Mark } from "../parts/mark.tsx";
+import { Name, usePageOf } from "../parts/names.tsx";
+import { Page } from "../parts/page.tsx";
+import { Loaded } from "../parts/state.tsx";
+import { type Column, Table } from "../parts/table.tsx";
+import { cluster } from "../shell/cluster.ts";
+import { usePolled } from "../shell/polled.ts";
+import { DESCRIBE_CLUSTER, lacks, reasonOf } from "../shell/rights.ts";
+import { links } from "../shell/route.ts";
+import { behindColumn, trendColumn } from "./group-columns.tsx";
+import { GroupName, groupKey } from "./group-name.tsx";
+import { Problems, Sentence } from "./problems.tsx";
+import { NoTopics } from "./topics.tsx";
 
 const POLL_MS = 2_000;
 const LISTED = 6;

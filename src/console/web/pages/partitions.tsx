@@ -1,14 +1,14 @@
 import { useSignal } from "@preact/signals";
-import type { PartitionStatistics, TopicDescription } from "../../../client/index.js";
-import { formatByteRate, formatBytes, formatCount, UNKNOWN } from "../model/format.js";
-import { parentText } from "../model/growth.js";
-import { Condition } from "../parts/mark.js";
-import { ActionButton } from "../parts/permitted.js";
-import { type Column, Table } from "../parts/table.js";
-import { withQuery } from "../shell/requests.js";
-import { onTopic } from "../shell/rights.js";
-import { links } from "../shell/route.js";
-import { addPartitions } from "./add-partitions.js";
+import type { PartitionStatistics, TopicDescription } from "../../../client/index.ts";
+import { formatByteRate, formatBytes, formatCount, UNKNOWN } from "../model/format.ts";
+import { parentText } from "../model/growth.ts";
+import { Condition } from "../parts/mark.tsx";
+import { ActionButton } from "../parts/permitted.tsx";
+import { type Column, Table } from "../parts/table.tsx";
+import { withQuery } from "../shell/requests.ts";
+import { onTopic } from "../shell/rights.ts";
+import { links } from "../shell/route.ts";
+import { addPartitions } from "./add-partitions.tsx";
 
 const FEW = 8;
 const PAGE = 100;

@@ -1,9 +1,9 @@
 import { signal, useSignal } from "@preact/signals";
 import { useEffect, useMemo } from "preact/hooks";
-import type { Timer } from "../../../base/ports.js";
-import type { Acknowledgement, PlaygroundAnswer } from "../../api/messages.js";
-import type { PlaygroundAction, PlaygroundBroker } from "../../playground.js";
-import { browserClock } from "../browser-clock.js";
+import type { Timer } from "../../../base/ports.ts";
+import type { Acknowledgement, PlaygroundAnswer } from "../../api/messages.ts";
+import type { PlaygroundAction, PlaygroundBroker } from "../../playground.ts";
+import { browserClock } from "../browser-clock.ts";
 import {
   type AcknowledgementLog,
   append,
@@ -13,19 +13,19 @@ import {
   type Chapter,
   pauseMs,
   waits,
-} from "../model/acknowledgement-log.js";
-import { formatClock, formatCount, formatDuration, plural } from "../model/format.js";
-import { Chart } from "../parts/chart.js";
-import { ActionRow } from "../parts/confirm.js";
-import { Dialog, openDialog } from "../parts/dialog.js";
-import { Condition } from "../parts/mark.js";
-import { Page } from "../parts/page.js";
-import { Loaded } from "../parts/state.js";
-import { toast } from "../parts/toast.js";
-import { type Polled, usePolled } from "../shell/polled.js";
-import { zone } from "../shell/preferences.js";
-import { messageOf, pathOf, post, postLines } from "../shell/requests.js";
-import { offersChanges } from "../shell/rights.js";
+} from "../model/acknowledgement-log.ts";
+import { formatClock, formatCount, formatDuration, plural } from "../model/format.ts";
+import { Chart } from "../parts/chart.tsx";
+import { ActionRow } from "../parts/confirm.tsx";
+import { Dialog, openDialog } from "../parts/dialog.tsx";
+import { Condition } from "../parts/mark.tsx";
+import { Page } from "../parts/page.tsx";
+import { Loaded } from "../parts/state.tsx";
+import { toast } from "../parts/toast.tsx";
+import { type Polled, usePolled } from "../shell/polled.ts";
+import { zone } from "../shell/preferences.ts";
+import { messageOf, pathOf, post, postLines } from "../shell/requests.ts";
+import { offersChanges } from "../shell/rights.ts";
 
 const POLL_MS = 1_000;
 const SHOW_MS = 200;

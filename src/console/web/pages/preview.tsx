@@ -1,4 +1,4 @@
-import type { Data } from "../../api/messages.js";
+import type { Data } from "../../api/messages.ts";
 
 export const PREVIEW_LENGTH = 300;
 /** The number of characters before the first match that a preview shows. */

@@ -1,19 +1,19 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useContext } from "preact/hooks";
-import type { Problem } from "../../../client/index.js";
-import type { ProblemsAnswer } from "../../api/messages.js";
-import { formatCount, formatDuration, formatTime } from "../model/format.js";
-import { EXAMPLES_MAX, type ProblemEntry, problemEntries } from "../model/problem-entries.js";
-import { Mark } from "../parts/mark.js";
-import { usePageOf } from "../parts/names.js";
-import { cluster, measuredMs } from "../shell/cluster.js";
-import { usePolled } from "../shell/polled.js";
-import { zone } from "../shell/preferences.js";
-import { Protocols } from "../shell/protocol-pages.js";
-import { withQuery } from "../shell/requests.js";
-import { links } from "../shell/route.js";
-import { Remedies } from "./remedies.js";
+import type { Problem } from "../../../client/index.ts";
+import type { ProblemsAnswer } from "../../api/messages.ts";
+import { formatCount, formatDuration, formatTime } from "../model/format.ts";
+import { EXAMPLES_MAX, type ProblemEntry, problemEntries } from "../model/problem-entries.ts";
+import { Mark } from "../parts/mark.tsx";
+import { usePageOf } from "../parts/names.tsx";
+import { cluster, measuredMs } from "../shell/cluster.ts";
+import { usePolled } from "../shell/polled.ts";
+import { zone } from "../shell/preferences.ts";
+import { Protocols } from "../shell/protocol-pages.ts";
+import { withQuery } from "../shell/requests.ts";
+import { links } from "../shell/route.ts";
+import { Remedies } from "./remedies.tsx";
 
 const POLL_MS = 5_000;
 

@@ -1,14 +1,14 @@
 /**
  * The dialogs that change a queue group. Each calls `onChange` afterwards, so that the page shows the effect at once.
  */
-import { shownName } from "../../../base/topics/display-name.js";
-import type { QueueDescription, QueueSummary } from "../../../client/index.js";
-import type { CountAnswer } from "../../api/messages.js";
-import { plural } from "../model/format.js";
-import { countedJobs } from "../model/queues.js";
-import { confirmChange } from "../parts/confirm.js";
-import { toast } from "../parts/toast.js";
-import { messageOf, pathOf, post } from "../shell/requests.js";
+import { shownName } from "../../../base/topics/display-name.ts";
+import type { QueueDescription, QueueSummary } from "../../../client/index.ts";
+import type { CountAnswer } from "../../api/messages.ts";
+import { plural } from "../model/format.ts";
+import { countedJobs } from "../model/queues.ts";
+import { confirmChange } from "../parts/confirm.tsx";
+import { toast } from "../parts/toast.tsx";
+import { messageOf, pathOf, post } from "../shell/requests.ts";
 
 export const changeQueue = <Answer,>({ topic, group }: QueueSummary, action: string, body = {}): Promise<Answer> =>
   post(pathOf("queues", topic, group, action), body);

@@ -1,21 +1,21 @@
 import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
-import { queueLimits } from "../../../base/limits.js";
-import type { QueueDescription } from "../../../client/index.js";
-import type { JobsAnswer, ListedJob, ListedState } from "../../api/messages.js";
-import { formatAbout, formatCount, plural } from "../model/format.js";
-import { countedJobs, formatJob, formatPlace, formatReported, startedJobs } from "../model/queues.js";
-import { Choice } from "../parts/choice.js";
-import { Filter } from "../parts/filter.js";
-import { NotPermitted } from "../parts/permitted.js";
-import { Loaded } from "../parts/state.js";
-import { type Column, Table } from "../parts/table.js";
-import { usePolled } from "../shell/polled.js";
-import { pathOf, withQuery } from "../shell/requests.js";
-import { lacks, mayChange, onGroup, onTopic } from "../shell/rights.js";
-import { changeQuery, links, navigate, route } from "../shell/route.js";
-import { discardDead, JOB_CHANGES, retryDead } from "./job-changes.js";
-import { jobColumns } from "./job-columns.js";
+import { queueLimits } from "../../../base/limits.ts";
+import type { QueueDescription } from "../../../client/index.ts";
+import type { JobsAnswer, ListedJob, ListedState } from "../../api/messages.ts";
+import { formatAbout, formatCount, plural } from "../model/format.ts";
+import { countedJobs, formatJob, formatPlace, formatReported, startedJobs } from "../model/queues.ts";
+import { Choice } from "../parts/choice.tsx";
+import { Filter } from "../parts/filter.tsx";
+import { NotPermitted } from "../parts/permitted.tsx";
+import { Loaded } from "../parts/state.tsx";
+import { type Column, Table } from "../parts/table.tsx";
+import { usePolled } from "../shell/polled.ts";
+import { pathOf, withQuery } from "../shell/requests.ts";
+import { lacks, mayChange, onGroup, onTopic } from "../shell/rights.ts";
+import { changeQuery, links, navigate, route } from "../shell/route.ts";
+import { discardDead, JOB_CHANGES, retryDead } from "./job-changes.tsx";
+import { jobColumns } from "./job-columns.tsx";
 
 const POLL_MS = 2_000;
 /** A search makes the brokers read thousands of jobs. */

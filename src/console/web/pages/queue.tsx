@@ -1,8 +1,8 @@
 import type { ComponentChildren } from "preact";
-import { shownKind, shownName } from "../../../base/topics/display-name.js";
-import type { QueueDescription, QueueStatistics, StatisticsPage } from "../../../client/index.js";
-import { blocksReadersOf } from "../model/blocked-readers.js";
-import { formatAbout, formatCount, formatRate, plural } from "../model/format.js";
+import { shownKind, shownName } from "../../../base/topics/display-name.ts";
+import type { QueueDescription, QueueStatistics, StatisticsPage } from "../../../client/index.ts";
+import { blocksReadersOf } from "../model/blocked-readers.ts";
+import { formatAbout, formatCount, formatRate, plural } from "../model/format.ts";
 import {
   formatOldest,
   formatReported,
@@ -11,26 +11,26 @@ import {
   queueTotalRows,
   queueWaitNotes,
   startedJobs,
-} from "../model/queues.js";
-import { Figures } from "../parts/figures.js";
-import { HistoryChart } from "../parts/history-chart.js";
-import { Mark } from "../parts/mark.js";
-import { usePageOf } from "../parts/names.js";
-import { Page } from "../parts/page.js";
-import { ActionButton } from "../parts/permitted.js";
-import { Loaded } from "../parts/state.js";
-import { type Column, Table } from "../parts/table.js";
-import { usePolled } from "../shell/polled.js";
-import { pathOf, withQuery } from "../shell/requests.js";
-import { offersChanges, onGroup, onTopic } from "../shell/rights.js";
-import { links } from "../shell/route.js";
-import { changeQueueSettings } from "./change-queue-settings.js";
-import { askForJobId } from "./job-changes.js";
-import { Problems, useProblems } from "./problems.js";
-import { deleteQueue, drainQueue, pauseQueue, resumeQueue } from "./queue-changes.js";
-import { Jobs } from "./queue-jobs.js";
-import { Schedules } from "./schedules.js";
-import { sendJob } from "./send-job.js";
+} from "../model/queues.ts";
+import { Figures } from "../parts/figures.tsx";
+import { HistoryChart } from "../parts/history-chart.tsx";
+import { Mark } from "../parts/mark.tsx";
+import { usePageOf } from "../parts/names.tsx";
+import { Page } from "../parts/page.tsx";
+import { ActionButton } from "../parts/permitted.tsx";
+import { Loaded } from "../parts/state.tsx";
+import { type Column, Table } from "../parts/table.tsx";
+import { usePolled } from "../shell/polled.ts";
+import { pathOf, withQuery } from "../shell/requests.ts";
+import { offersChanges, onGroup, onTopic } from "../shell/rights.ts";
+import { links } from "../shell/route.ts";
+import { changeQueueSettings } from "./change-queue-settings.tsx";
+import { askForJobId } from "./job-changes.tsx";
+import { Problems, useProblems } from "./problems.tsx";
+import { deleteQueue, drainQueue, pauseQueue, resumeQueue } from "./queue-changes.tsx";
+import { Jobs } from "./queue-jobs.tsx";
+import { Schedules } from "./schedules.tsx";
+import { sendJob } from "./send-job.tsx";
 
 const POLL_MS = 2_000;
 const RATES = [

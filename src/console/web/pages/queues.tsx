@@ -1,13 +1,13 @@
-import type { QueueStatistics, StatisticsPage } from "../../../client/index.js";
-import { formatRate, plural } from "../model/format.js";
-import { formatOldest, formatReported, queueCondition, startedJobs } from "../model/queues.js";
-import { Condition } from "../parts/mark.js";
-import { Name, usePageOf } from "../parts/names.js";
-import { Page } from "../parts/page.js";
-import { PagedTable } from "../parts/paged-table.js";
-import { type Column, Table } from "../parts/table.js";
-import { usePolled } from "../shell/polled.js";
-import { withQuery } from "../shell/requests.js";
+import type { QueueStatistics, StatisticsPage } from "../../../client/index.ts";
+import { formatRate, plural } from "../model/format.ts";
+import { formatOldest, formatReported, queueCondition, startedJobs } from "../model/queues.ts";
+import { Condition } from "../parts/mark.tsx";
+import { Name, usePageOf } from "../parts/names.tsx";
+import { Page } from "../parts/page.tsx";
+import { PagedTable } from "../parts/paged-table.tsx";
+import { type Column, Table } from "../parts/table.tsx";
+import { usePolled } from "../shell/polled.ts";
+import { withQuery } from "../shell/requests.ts";
 
 function State({ queue }: { readonly queue: QueueStatistics }) {
   const condition = queueCondition(queue);

@@ -1,9 +1,9 @@
 import { useSignal } from "@preact/signals";
-import { parseTimeField, type Zone } from "../model/format.js";
-import { measuredMs } from "../shell/cluster.js";
-import { zone } from "../shell/preferences.js";
-import { changeQuery } from "../shell/route.js";
-import type { SearchQuery } from "./record-search.js";
+import { parseTimeField, type Zone } from "../model/format.ts";
+import { measuredMs } from "../shell/cluster.ts";
+import { zone } from "../shell/preferences.ts";
+import { changeQuery } from "../shell/route.ts";
+import type { SearchQuery } from "./record-search.ts";
 
 const STARTS = [
   { value: "newest", text: "Newest first" },

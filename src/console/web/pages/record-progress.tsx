@@ -1,6 +1,6 @@
-import { formatCount, plural } from "../model/format.js";
-import { changeQuery } from "../shell/route.js";
-import { RECORDS_MAX, type RecordSearch, type SearchQuery } from "./record-search.js";
+import { formatCount, plural } from "../model/format.ts";
+import { changeQuery } from "../shell/route.ts";
+import { RECORDS_MAX, type RecordSearch, type SearchQuery } from "./record-search.ts";
 
 /** What a search has scanned and found, with buttons to stop and to continue it. */
 export function RecordProgress({ search }: { readonly search: RecordSearch }) {

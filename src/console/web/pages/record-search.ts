@@ -1,8 +1,8 @@
 import { signal } from "@preact/signals";
-import type { Timer } from "../../../base/ports.js";
-import type { FoundRecord, SearchLine } from "../../api/messages.js";
-import { browserClock } from "../browser-clock.js";
-import { getLines, messageOf, pathOf, withQuery } from "../shell/requests.js";
+import type { Timer } from "../../../base/ports.ts";
+import type { FoundRecord, SearchLine } from "../../api/messages.ts";
+import { browserClock } from "../browser-clock.ts";
+import { getLines, messageOf, pathOf, withQuery } from "../shell/requests.ts";
 
 /** The page keeps no more records in memory. */
 export const RECORDS_MAX = 1_000;

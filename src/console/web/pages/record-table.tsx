@@ -1,11 +1,11 @@
 import { useMemo } from "preact/hooks";
-import type { FoundRecord } from "../../api/messages.js";
-import { formatBytes, formatDay, formatInstant } from "../model/format.js";
-import { measuredMs } from "../shell/cluster.js";
-import { zone } from "../shell/preferences.js";
-import { changeQuery, route } from "../shell/route.js";
-import { OpenedRecord } from "./opened-record.js";
-import { Preview } from "./preview.js";
+import type { FoundRecord } from "../../api/messages.ts";
+import { formatBytes, formatDay, formatInstant } from "../model/format.ts";
+import { measuredMs } from "../shell/cluster.ts";
+import { zone } from "../shell/preferences.ts";
+import { changeQuery, route } from "../shell/route.ts";
+import { OpenedRecord } from "./opened-record.tsx";
+import { Preview } from "./preview.tsx";
 
 export const identityOf = ({ partition, offset }: Pick<FoundRecord, "partition" | "offset">): string =>
   `${partition}:${offset}`;

@@ -1,17 +1,17 @@
 import { useSignal } from "@preact/signals";
 import { useEffect, useLayoutEffect, useMemo } from "preact/hooks";
-import { plural } from "../model/format.js";
-import { useShownTopic } from "../parts/names.js";
-import { Page } from "../parts/page.js";
-import { ActionButton } from "../parts/permitted.js";
-import { Skeleton } from "../parts/state.js";
-import { onTopic } from "../shell/rights.js";
-import { links, route } from "../shell/route.js";
-import { RecordForm } from "./record-form.js";
-import { LeftOut, RecordProgress } from "./record-progress.js";
-import { RecordSearch, type SearchQuery, type SearchState } from "./record-search.js";
-import { identityOf, RecordTable } from "./record-table.js";
-import { sendRecord, sentCount } from "./send-record.js";
+import { plural } from "../model/format.ts";
+import { useShownTopic } from "../parts/names.tsx";
+import { Page } from "../parts/page.tsx";
+import { ActionButton } from "../parts/permitted.tsx";
+import { Skeleton } from "../parts/state.tsx";
+import { onTopic } from "../shell/rights.ts";
+import { links, route } from "../shell/route.ts";
+import { RecordForm } from "./record-form.tsx";
+import { LeftOut, RecordProgress } from "./record-progress.tsx";
+import { RecordSearch, type SearchQuery, type SearchState } from "./record-search.ts";
+import { identityOf, RecordTable } from "./record-table.tsx";
+import { sendRecord, sentCount } from "./send-record.tsx";
 
 /** Longer lists repeat the progress at their end, where a person continues the search. */
 const SHORT_LIST = 10;

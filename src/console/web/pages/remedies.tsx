@@ -1,23 +1,23 @@
 import { useContext } from "preact/hooks";
-import type { Permission } from "../../../base/access/access.js";
-import { NEVER_ABANDONED } from "../../../base/queues/abandonment-rules.js";
-import { shownName } from "../../../base/topics/display-name.js";
-import type { Problem, QueueDescription } from "../../../client/index.js";
-import { type Advice, adviceOf, type CoreCommand } from "../model/advice.js";
-import { change } from "../parts/change.js";
-import { confirmChange } from "../parts/confirm.js";
-import { ActionButton } from "../parts/permitted.js";
-import { toast } from "../parts/toast.js";
-import { Protocols } from "../shell/protocol-pages.js";
-import { get, messageOf, pathOf, withQuery } from "../shell/requests.js";
-import { ALTER_CLUSTER, onGroup, onTopic } from "../shell/rights.js";
-import { links, route } from "../shell/route.js";
-import { addPartitions } from "./add-partitions.js";
-import { drainBroker, rebalance, replaceBroker } from "./broker-changes.js";
-import { changeQueueSettings } from "./change-queue-settings.js";
-import { deleteGroup } from "./delete-group.js";
-import { deleteQueue } from "./queue-changes.js";
-import { changeReplicas, limitSize, trimTopic } from "./topic-changes.js";
+import type { Permission } from "../../../base/access/access.ts";
+import { NEVER_ABANDONED } from "../../../base/queues/abandonment-rules.ts";
+import { shownName } from "../../../base/topics/display-name.ts";
+import type { Problem, QueueDescription } from "../../../client/index.ts";
+import { type Advice, adviceOf, type CoreCommand } from "../model/advice.ts";
+import { change } from "../parts/change.ts";
+import { confirmChange } from "../parts/confirm.tsx";
+import { ActionButton } from "../parts/permitted.tsx";
+import { toast } from "../parts/toast.tsx";
+import { Protocols } from "../shell/protocol-pages.ts";
+import { get, messageOf, pathOf, withQuery } from "../shell/requests.ts";
+import { ALTER_CLUSTER, onGroup, onTopic } from "../shell/rights.ts";
+import { links, route } from "../shell/route.ts";
+import { addPartitions } from "./add-partitions.tsx";
+import { drainBroker, rebalance, replaceBroker } from "./broker-changes.tsx";
+import { changeQueueSettings } from "./change-queue-settings.tsx";
+import { deleteGroup } from "./delete-group.tsx";
+import { deleteQueue } from "./queue-changes.tsx";
+import { changeReplicas, limitSize, trimTopic } from "./topic-changes.tsx";
 
 type Offer = { readonly text: string } & (
   | { readonly href: string }

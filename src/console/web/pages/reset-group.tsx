@@ -1,16 +1,16 @@
 import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
-import type { GroupDescription, StalledPartition } from "../../../client/index.js";
-import type { ResetAnswer, ResetRequest } from "../../api/messages.js";
-import { formatCount, plural, UNKNOWN } from "../model/format.js";
-import { ActionRow } from "../parts/confirm.js";
-import { Dialog, openDialog } from "../parts/dialog.js";
-import { Table } from "../parts/table.js";
-import { toast } from "../parts/toast.js";
-import { messageOf, post } from "../shell/requests.js";
-import { lacks, onTopic } from "../shell/rights.js";
-import { MemberName } from "./group-members.js";
-import { groupPath } from "./group-name.js";
+import type { GroupDescription, StalledPartition } from "../../../client/index.ts";
+import type { ResetAnswer, ResetRequest } from "../../api/messages.ts";
+import { formatCount, plural, UNKNOWN } from "../model/format.ts";
+import { ActionRow } from "../parts/confirm.tsx";
+import { Dialog, openDialog } from "../parts/dialog.tsx";
+import { Table } from "../parts/table.tsx";
+import { toast } from "../parts/toast.tsx";
+import { messageOf, post } from "../shell/requests.ts";
+import { lacks, onTopic } from "../shell/rights.ts";
+import { MemberName } from "./group-members.tsx";
+import { groupPath } from "./group-name.tsx";
 
 type Target = "earliest" | "latest" | "time" | "offset" | "skip";
 

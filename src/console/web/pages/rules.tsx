@@ -1,15 +1,15 @@
-import { type AccessRule, OPERATIONS, RESOURCES } from "../../../base/access/access.js";
-import { change } from "../parts/change.js";
-import { ActionRow, confirmChange } from "../parts/confirm.js";
-import { Dialog, openDialog } from "../parts/dialog.js";
-import { Field, FieldGroup, optionsOf, useForm } from "../parts/field.js";
-import { Condition } from "../parts/mark.js";
-import { PagedTable, WHOLE_LIST } from "../parts/paged-table.js";
-import { ActionButton } from "../parts/permitted.js";
-import { rowActions } from "../parts/row-actions.js";
-import type { Column } from "../parts/table.js";
-import { Text } from "../parts/text.js";
-import { ALTER_CLUSTER, isRestricted, mayChange } from "../shell/rights.js";
+import { type AccessRule, OPERATIONS, RESOURCES } from "../../../base/access/access.ts";
+import { change } from "../parts/change.ts";
+import { ActionRow, confirmChange } from "../parts/confirm.tsx";
+import { Dialog, openDialog } from "../parts/dialog.tsx";
+import { Field, FieldGroup, optionsOf, useForm } from "../parts/field.tsx";
+import { Condition } from "../parts/mark.tsx";
+import { PagedTable, WHOLE_LIST } from "../parts/paged-table.tsx";
+import { ActionButton } from "../parts/permitted.tsx";
+import { rowActions } from "../parts/row-actions.tsx";
+import type { Column } from "../parts/table.tsx";
+import { Text } from "../parts/text.tsx";
+import { ALTER_CLUSTER, isRestricted, mayChange } from "../shell/rights.ts";
 
 const effectOf = ({ deny }: AccessRule): string => (deny ? "deny" : "allow");
 const wordsOf = (rule: AccessRule): string =>

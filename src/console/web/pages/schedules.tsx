@@ -1,21 +1,21 @@
 import { useSignal } from "@preact/signals";
-import { describeHolder } from "../../../base/queues/schedule-rules.js";
-import type { ListedSchedule, SchedulesAnswer } from "../../api/messages.js";
-import { plural } from "../model/format.js";
-import { formatRecurrence } from "../model/queues.js";
-import { confirmChange } from "../parts/confirm.js";
-import { Filter } from "../parts/filter.js";
-import { FromNow } from "../parts/from-now.js";
-import { ActionButton } from "../parts/permitted.js";
-import { type Column, Table } from "../parts/table.js";
-import { toast } from "../parts/toast.js";
-import { usePolled } from "../shell/polled.js";
-import { pathOf, post, withQuery } from "../shell/requests.js";
-import { mayChange, onTopic } from "../shell/rights.js";
-import { links } from "../shell/route.js";
-import { createSchedule, editSchedule } from "./edit-schedule.js";
-import { KeyAndValue } from "./preview.js";
-import { runSchedule } from "./send-job.js";
+import { describeHolder } from "../../../base/queues/schedule-rules.ts";
+import type { ListedSchedule, SchedulesAnswer } from "../../api/messages.ts";
+import { plural } from "../model/format.ts";
+import { formatRecurrence } from "../model/queues.ts";
+import { confirmChange } from "../parts/confirm.tsx";
+import { Filter } from "../parts/filter.tsx";
+import { FromNow } from "../parts/from-now.tsx";
+import { ActionButton } from "../parts/permitted.tsx";
+import { type Column, Table } from "../parts/table.tsx";
+import { toast } from "../parts/toast.tsx";
+import { usePolled } from "../shell/polled.ts";
+import { pathOf, post, withQuery } from "../shell/requests.ts";
+import { mayChange, onTopic } from "../shell/rights.ts";
+import { links } from "../shell/route.ts";
+import { createSchedule, editSchedule } from "./edit-schedule.tsx";
+import { KeyAndValue } from "./preview.tsx";
+import { runSchedule } from "./send-job.tsx";
 
 const POLL_MS = 5_000;
 

@@ -1,13 +1,13 @@
 import { useSignal } from "@preact/signals";
-import type { Compatibility, RegisteredSchema, SubjectReport } from "../../../client/index.js";
-import type { SchemaAnswer } from "../../api/messages.js";
-import { change } from "../parts/change.js";
-import { ActionRow } from "../parts/confirm.js";
-import { Dialog, openDialog } from "../parts/dialog.js";
-import { Field, FieldGroup, optionsOf, useForm } from "../parts/field.js";
-import { toast } from "../parts/toast.js";
-import { messageOf, post } from "../shell/requests.js";
-import { links } from "../shell/route.js";
+import type { Compatibility, RegisteredSchema, SubjectReport } from "../../../client/index.ts";
+import type { SchemaAnswer } from "../../api/messages.ts";
+import { change } from "../parts/change.ts";
+import { ActionRow } from "../parts/confirm.tsx";
+import { Dialog, openDialog } from "../parts/dialog.tsx";
+import { Field, FieldGroup, optionsOf, useForm } from "../parts/field.tsx";
+import { toast } from "../parts/toast.tsx";
+import { messageOf, post } from "../shell/requests.ts";
+import { links } from "../shell/route.ts";
 
 export const FORMATS = { "json-schema": "JSON Schema", protobuf: "Protobuf" };
 

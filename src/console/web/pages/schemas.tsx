@@ -1,18 +1,18 @@
-import type { SubjectDescription } from "../../../client/index.js";
-import type { SchemaAnswer } from "../../api/messages.js";
-import { FromNow } from "../parts/from-now.js";
-import { Page } from "../parts/page.js";
-import { PagedTable, WHOLE_LIST } from "../parts/paged-table.js";
-import { ActionButton } from "../parts/permitted.js";
-import { Loaded } from "../parts/state.js";
-import type { Column } from "../parts/table.js";
-import { Text } from "../parts/text.js";
-import { usePolled } from "../shell/polled.js";
-import { withQuery } from "../shell/requests.js";
-import { onSchemas } from "../shell/rights.js";
-import { changeQuery, links, route } from "../shell/route.js";
-import { COMPATIBILITIES, changeCompatibility, FORMATS, registerSchema } from "./schema-changes.js";
-import { ValueView } from "./value-view.js";
+import type { SubjectDescription } from "../../../client/index.ts";
+import type { SchemaAnswer } from "../../api/messages.ts";
+import { FromNow } from "../parts/from-now.tsx";
+import { Page } from "../parts/page.tsx";
+import { PagedTable, WHOLE_LIST } from "../parts/paged-table.tsx";
+import { ActionButton } from "../parts/permitted.tsx";
+import { Loaded } from "../parts/state.tsx";
+import type { Column } from "../parts/table.tsx";
+import { Text } from "../parts/text.tsx";
+import { usePolled } from "../shell/polled.ts";
+import { withQuery } from "../shell/requests.ts";
+import { onSchemas } from "../shell/rights.ts";
+import { changeQuery, links, route } from "../shell/route.ts";
+import { COMPATIBILITIES, changeCompatibility, FORMATS, registerSchema } from "./schema-changes.tsx";
+import { ValueView } from "./value-view.tsx";
 
 const COLUMNS: readonly Column<SubjectDescription>[] = [
   { title: "Subject", cell: ({ subject }) => <Text>{subject}</Text> },

@@ -1,16 +1,16 @@
-import type { QueueSummary } from "../../../client/index.js";
-import type { ListedJob, ListedSchedule, SentAnswer, WholeRecord, WholeSchedule } from "../../api/messages.js";
-import { DURATION, problemOf } from "../model/quantities.js";
-import { formatJob, formatPlace } from "../model/queues.js";
-import { ActionRow } from "../parts/confirm.js";
-import { CloseRow, Dialog, openDialog } from "../parts/dialog.js";
-import { Fetched } from "../parts/fetched.js";
-import { Field, FieldGroup, useForm } from "../parts/field.js";
-import { toast } from "../parts/toast.js";
-import { pathOf, post } from "../shell/requests.js";
-import { links } from "../shell/route.js";
-import { isValidJob, JobFields, type JobTemplate, jobBodyOf, jobFormOf } from "./job-fields.js";
-import { isWholeRecord } from "./value-view.js";
+import type { QueueSummary } from "../../../client/index.ts";
+import type { ListedJob, ListedSchedule, SentAnswer, WholeRecord, WholeSchedule } from "../../api/messages.ts";
+import { DURATION, problemOf } from "../model/quantities.ts";
+import { formatJob, formatPlace } from "../model/queues.ts";
+import { ActionRow } from "../parts/confirm.tsx";
+import { CloseRow, Dialog, openDialog } from "../parts/dialog.tsx";
+import { Fetched } from "../parts/fetched.tsx";
+import { Field, FieldGroup, useForm } from "../parts/field.tsx";
+import { toast } from "../parts/toast.tsx";
+import { pathOf, post } from "../shell/requests.ts";
+import { links } from "../shell/route.ts";
+import { isValidJob, JobFields, type JobTemplate, jobBodyOf, jobFormOf } from "./job-fields.tsx";
+import { isWholeRecord } from "./value-view.tsx";
 
 export const sendJob = ({ topic, group }: QueueSummary): void =>
   openDialog(

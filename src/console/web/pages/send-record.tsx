@@ -1,14 +1,14 @@
 import { signal, useSignal } from "@preact/signals";
-import type { NewData, NewRecord, SentAnswer, WholeRecord } from "../../api/messages.js";
-import { formatBytes } from "../model/format.js";
-import { base64Of, bytesOfHex } from "../model/hex.js";
-import { ActionRow } from "../parts/confirm.js";
-import { Dialog, openDialog } from "../parts/dialog.js";
-import { Field, useForm } from "../parts/field.js";
-import { useShownTopic } from "../parts/names.js";
-import { toast } from "../parts/toast.js";
-import { pathOf, post } from "../shell/requests.js";
-import { links } from "../shell/route.js";
+import type { NewData, NewRecord, SentAnswer, WholeRecord } from "../../api/messages.ts";
+import { formatBytes } from "../model/format.ts";
+import { base64Of, bytesOfHex } from "../model/hex.ts";
+import { ActionRow } from "../parts/confirm.tsx";
+import { Dialog, openDialog } from "../parts/dialog.tsx";
+import { Field, useForm } from "../parts/field.tsx";
+import { useShownTopic } from "../parts/names.tsx";
+import { toast } from "../parts/toast.tsx";
+import { pathOf, post } from "../shell/requests.ts";
+import { links } from "../shell/route.ts";
 
 /** The number of records that this page has sent. */
 export const sentCount = signal(0);

@@ -1,10 +1,10 @@
 import { useSignal } from "@preact/signals";
-import type { QuorumSettings } from "../../../base/topics/quorum-settings.js";
-import { type Flush, tolerance } from "../../../base/topics/tolerance.js";
-import type { PartitionStatistics, TopicDescription } from "../../../client/index.js";
-import { plural } from "../model/format.js";
-import { type BrokerFate, change, healthy, outcomeOf, type Survival } from "../model/survival.js";
-import { Mark } from "../parts/mark.js";
+import type { QuorumSettings } from "../../../base/topics/quorum-settings.ts";
+import { type Flush, tolerance } from "../../../base/topics/tolerance.ts";
+import type { PartitionStatistics, TopicDescription } from "../../../client/index.ts";
+import { plural } from "../model/format.ts";
+import { type BrokerFate, change, healthy, outcomeOf, type Survival } from "../model/survival.ts";
+import { Mark } from "../parts/mark.tsx";
 
 const NEXT: Readonly<Record<BrokerFate, BrokerFate>> = { up: "down", down: "lost", lost: "up" };
 const FATES: Readonly<Record<BrokerFate, string>> = { up: "up", down: "down", lost: "disk lost" };

@@ -1,12 +1,12 @@
 /** The dialogs for the changes of a topic that problems advise. */
-import { distinctName } from "../../../base/topics/display-name.js";
-import type { Advice } from "../model/advice.js";
-import { plural } from "../model/format.js";
-import { SIZE } from "../model/quantities.js";
-import { change } from "../parts/change.js";
-import { confirmChange } from "../parts/confirm.js";
-import { cluster } from "../shell/cluster.js";
-import { pathOf } from "../shell/requests.js";
+import { distinctName } from "../../../base/topics/display-name.ts";
+import type { Advice } from "../model/advice.ts";
+import { plural } from "../model/format.ts";
+import { SIZE } from "../model/quantities.ts";
+import { change } from "../parts/change.ts";
+import { confirmChange } from "../parts/confirm.tsx";
+import { cluster } from "../shell/cluster.ts";
+import { pathOf } from "../shell/requests.ts";
 
 /** Returns the name that the problem has for the topic. */
 function shown(topic: string): string {

@@ -1,14 +1,14 @@
-import { hasRetention } from "../../../base/topics/cleanup.js";
-import { shownName } from "../../../base/topics/display-name.js";
+import { hasRetention } from "../../../base/topics/cleanup.ts";
+import { shownName } from "../../../base/topics/display-name.ts";
 import type {
   GroupStatistics,
   PartitionStatistics,
   QueueStatistics,
   StatisticsPage,
   Traffic,
-} from "../../../client/index.js";
-import type { TopicAnswer } from "../../api/messages.js";
-import { topicHealth } from "../model/conditions.js";
+} from "../../../client/index.ts";
+import type { TopicAnswer } from "../../api/messages.ts";
+import { topicHealth } from "../model/conditions.ts";
 import {
   formatAbout,
   formatByteRate,
@@ -17,13 +17,13 @@ import {
   formatDuration,
   formatRate,
   UNKNOWN,
-} from "../model/format.js";
-import { Figures } from "../parts/figures.js";
-import { Condition } from "../parts/mark.js";
-import { usePageOf } from "../parts/names.js";
-import { usePolled } from "../shell/polled.js";
-import { withQuery } from "../shell/requests.js";
-import { links } from "../shell/route.js";
+} from "../model/format.ts";
+import { Figures } from "../parts/figures.tsx";
+import { Condition } from "../parts/mark.tsx";
+import { usePageOf } from "../parts/names.tsx";
+import { usePolled } from "../shell/polled.ts";
+import { withQuery } from "../shell/requests.ts";
+import { links } from "../shell/route.ts";
 
 const POLL_MS = 5_000;
 

@@ -1,15 +1,15 @@
-import { compactionOf, hasRetention } from "../../../base/topics/cleanup.js";
-import { explainCompaction } from "../../../base/topics/explain-compaction.js";
-import { explainDurability } from "../../../base/topics/explain-durability.js";
-import { usesAppendTime } from "../../../base/topics/topic-settings.js";
-import type { TopicDescription } from "../../../client/index.js";
-import { formatDay } from "../model/format.js";
-import { formerQuorums, quorumsText } from "../model/pending-change.js";
-import { retention, tiering } from "../model/retention.js";
-import { ActionButton } from "../parts/permitted.js";
-import { zone } from "../shell/preferences.js";
-import { onTopic } from "../shell/rights.js";
-import { changeRetention } from "./change-retention.js";
+import { compactionOf, hasRetention } from "../../../base/topics/cleanup.ts";
+import { explainCompaction } from "../../../base/topics/explain-compaction.ts";
+import { explainDurability } from "../../../base/topics/explain-durability.ts";
+import { usesAppendTime } from "../../../base/topics/topic-settings.ts";
+import type { TopicDescription } from "../../../client/index.ts";
+import { formatDay } from "../model/format.ts";
+import { formerQuorums, quorumsText } from "../model/pending-change.ts";
+import { retention, tiering } from "../model/retention.ts";
+import { ActionButton } from "../parts/permitted.tsx";
+import { zone } from "../shell/preferences.ts";
+import { onTopic } from "../shell/rights.ts";
+import { changeRetention } from "./change-retention.tsx";
 
 const FLUSH_INTERVAL_MS_DEFAULT = 1_000;
 

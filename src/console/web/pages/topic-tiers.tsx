@@ -1,8 +1,8 @@
-import { sumStores, sumTiers } from "../../../base/topics/tier-sums.js";
-import type { PartitionStatistics } from "../../../client/index.js";
-import { formatAbout, formatBytes, formatDuration, formatShare, plural } from "../model/format.js";
-import { Figures } from "../parts/figures.js";
-import { cluster } from "../shell/cluster.js";
+import { sumStores, sumTiers } from "../../../base/topics/tier-sums.ts";
+import type { PartitionStatistics } from "../../../client/index.ts";
+import { formatAbout, formatBytes, formatDuration, formatShare, plural } from "../model/format.ts";
+import { Figures } from "../parts/figures.tsx";
+import { cluster } from "../shell/cluster.ts";
 
 /** The part of a topic that is in the object store. Nothing for a topic without one. */
 export function TopicTiers({ partitions }: { readonly partitions: readonly PartitionStatistics[] }) {

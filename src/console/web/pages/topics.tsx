@@ -1,16 +1,16 @@
-import type { StatisticsPage, TopicStatistics } from "../../../client/index.js";
-import { topicHealth } from "../model/conditions.js";
-import { formatByteRate, formatBytes, formatCount, plural } from "../model/format.js";
-import { Condition } from "../parts/mark.js";
-import { Name, usePageOf } from "../parts/names.js";
-import { Page } from "../parts/page.js";
-import { PagedTable } from "../parts/paged-table.js";
-import { type Column, Table } from "../parts/table.js";
-import { usePolled } from "../shell/polled.js";
-import { withQuery } from "../shell/requests.js";
-import { isRestricted, mayCreateTopics } from "../shell/rights.js";
-import { changeQuery, links, route } from "../shell/route.js";
-import { createTopic } from "./create-topic.js";
+import type { StatisticsPage, TopicStatistics } from "../../../client/index.ts";
+import { topicHealth } from "../model/conditions.ts";
+import { formatByteRate, formatBytes, formatCount, plural } from "../model/format.ts";
+import { Condition } from "../parts/mark.tsx";
+import { Name, usePageOf } from "../parts/names.tsx";
+import { Page } from "../parts/page.tsx";
+import { PagedTable } from "../parts/paged-table.tsx";
+import { type Column, Table } from "../parts/table.tsx";
+import { usePolled } from "../shell/polled.ts";
+import { withQuery } from "../shell/requests.ts";
+import { isRestricted, mayCreateTopics } from "../shell/rights.ts";
+import { changeQuery, links, route } from "../shell/route.ts";
+import { createTopic } from "./create-topic.tsx";
 
 export function TopicHealth({ topic }: { readonly topic: TopicStatistics }) {
   const { severity, text } = topicHealth(topic);

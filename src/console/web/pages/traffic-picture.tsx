@@ -5,10 +5,10 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useContext } from "preact/hooks";
-import { displayName } from "../../../base/topics/display-name.js";
-import { PARTY_COUNT, partyKey } from "../../../base/traffic/topic-traffic.js";
-import type { TopicParty, TopicTraffic } from "../../../client/index.js";
-import { formatRate } from "../model/format.js";
+import { displayName } from "../../../base/topics/display-name.ts";
+import { PARTY_COUNT, partyKey } from "../../../base/traffic/topic-traffic.ts";
+import type { TopicParty, TopicTraffic } from "../../../client/index.ts";
+import { formatRate } from "../model/format.ts";
 import {
   inOrder,
   lagText,
@@ -18,16 +18,16 @@ import {
   partyTitle,
   protocolText,
   type Side,
-} from "../model/traffic.js";
-import { Condition } from "../parts/mark.js";
-import { ActionButton } from "../parts/permitted.js";
-import { Loaded } from "../parts/state.js";
-import { usePolled } from "../shell/polled.js";
-import { Protocols } from "../shell/protocol-pages.js";
-import { pathOf, withQuery } from "../shell/requests.js";
-import { DESCRIBE_CLUSTER, lacks, onTopic, reasonOf } from "../shell/rights.js";
-import { links } from "../shell/route.js";
-import { sendRecord } from "./send-record.js";
+} from "../model/traffic.ts";
+import { Condition } from "../parts/mark.tsx";
+import { ActionButton } from "../parts/permitted.tsx";
+import { Loaded } from "../parts/state.tsx";
+import { usePolled } from "../shell/polled.ts";
+import { Protocols } from "../shell/protocol-pages.ts";
+import { pathOf, withQuery } from "../shell/requests.ts";
+import { DESCRIBE_CLUSTER, lacks, onTopic, reasonOf } from "../shell/rights.ts";
+import { links } from "../shell/route.ts";
+import { sendRecord } from "./send-record.tsx";
 
 const POLL_MS = 3_000;
 

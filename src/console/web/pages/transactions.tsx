@@ -1,18 +1,18 @@
 import { useContext } from "preact/hooks";
-import type { OpenTransaction, TransactionList } from "../../../client/index.js";
-import type { AbortAnswer } from "../../api/messages.js";
-import { formatCount, formatDuration, plural, UNKNOWN } from "../model/format.js";
-import { formatPartitions, noneOpenText, omittedText, unreportedText } from "../model/transactions.js";
-import { confirmChange, UpgradeButton } from "../parts/confirm.js";
-import { Figures } from "../parts/figures.js";
-import { Page } from "../parts/page.js";
-import { Loaded } from "../parts/state.js";
-import { type Column, Table } from "../parts/table.js";
-import { toast } from "../parts/toast.js";
-import { usePolled } from "../shell/polled.js";
-import { Protocols } from "../shell/protocol-pages.js";
-import { pathOf, post, RequestError } from "../shell/requests.js";
-import { mayChange, onCluster } from "../shell/rights.js";
+import type { OpenTransaction, TransactionList } from "../../../client/index.ts";
+import type { AbortAnswer } from "../../api/messages.ts";
+import { formatCount, formatDuration, plural, UNKNOWN } from "../model/format.ts";
+import { formatPartitions, noneOpenText, omittedText, unreportedText } from "../model/transactions.ts";
+import { confirmChange, UpgradeButton } from "../parts/confirm.tsx";
+import { Figures } from "../parts/figures.tsx";
+import { Page } from "../parts/page.tsx";
+import { Loaded } from "../parts/state.tsx";
+import { type Column, Table } from "../parts/table.tsx";
+import { toast } from "../parts/toast.tsx";
+import { usePolled } from "../shell/polled.ts";
+import { Protocols } from "../shell/protocol-pages.ts";
+import { pathOf, post, RequestError } from "../shell/requests.ts";
+import { mayChange, onCluster } from "../shell/rights.ts";
 
 const POLL_MS = 2_000;
 

@@ -1,20 +1,20 @@
-import { accessLimits } from "../../../base/limits.js";
-import type { ListedUser } from "../../api/messages.js";
-import { plural } from "../model/format.js";
-import { DURATION, problemOf } from "../model/quantities.js";
-import { change } from "../parts/change.js";
-import { ActionRow, confirmChange } from "../parts/confirm.js";
-import { Dialog, openDialog } from "../parts/dialog.js";
-import { Field, useForm } from "../parts/field.js";
-import { NeedsHttps } from "../parts/needs-https.js";
-import { PagedTable, WHOLE_LIST } from "../parts/paged-table.js";
-import { ActionButton } from "../parts/permitted.js";
-import { rowActions } from "../parts/row-actions.js";
-import type { Column } from "../parts/table.js";
-import { Text } from "../parts/text.js";
-import { withQuery } from "../shell/requests.js";
-import { ALTER_CLUSTER, mayChange, mayChangeLogin, offersChanges } from "../shell/rights.js";
-import { session } from "../shell/session.js";
+import { accessLimits } from "../../../base/limits.ts";
+import type { ListedUser } from "../../api/messages.ts";
+import { plural } from "../model/format.ts";
+import { DURATION, problemOf } from "../model/quantities.ts";
+import { change } from "../parts/change.ts";
+import { ActionRow, confirmChange } from "../parts/confirm.tsx";
+import { Dialog, openDialog } from "../parts/dialog.tsx";
+import { Field, useForm } from "../parts/field.tsx";
+import { NeedsHttps } from "../parts/needs-https.tsx";
+import { PagedTable, WHOLE_LIST } from "../parts/paged-table.tsx";
+import { ActionButton } from "../parts/permitted.tsx";
+import { rowActions } from "../parts/row-actions.tsx";
+import type { Column } from "../parts/table.tsx";
+import { Text } from "../parts/text.tsx";
+import { withQuery } from "../shell/requests.ts";
+import { ALTER_CLUSTER, mayChange, mayChangeLogin, offersChanges } from "../shell/rights.ts";
+import { session } from "../shell/session.ts";
 
 const COLUMNS: readonly Column<ListedUser>[] = [
   { title: "User", cell: ({ name }) => <Text>{name}</Text> },

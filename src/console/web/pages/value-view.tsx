@@ -1,13 +1,13 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
-import type { Data, WholeRecord } from "../../api/messages.js";
-import { formatBytes, formatCount } from "../model/format.js";
-import { bytesOfHex, hexLines } from "../model/hex.js";
-import { type JsonNode, parseJsonTree } from "../model/json-tree.js";
-import { Choice } from "../parts/choice.js";
-import { JsonView } from "./json-view.js";
-import { readable } from "./preview.js";
+import type { Data, WholeRecord } from "../../api/messages.ts";
+import { formatBytes, formatCount } from "../model/format.ts";
+import { bytesOfHex, hexLines } from "../model/hex.ts";
+import { type JsonNode, parseJsonTree } from "../model/json-tree.ts";
+import { Choice } from "../parts/choice.tsx";
+import { JsonView } from "./json-view.tsx";
+import { readable } from "./preview.tsx";
 
 type View = "json" | "text" | "hex";
 

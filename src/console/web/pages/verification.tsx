@@ -1,8 +1,8 @@
-import { lastCycleText, nextCycleText } from "../../../base/text/verification-words.js";
-import type { ClusterStatistics, VerificationStatus } from "../../../client/index.js";
-import { formatCount } from "../model/format.js";
-import { Condition } from "../parts/mark.js";
-import { type Column, Table } from "../parts/table.js";
+import { lastCycleText, nextCycleText } from "../../../base/text/verification-words.ts";
+import type { ClusterStatistics, VerificationStatus } from "../../../client/index.ts";
+import { formatCount } from "../model/format.ts";
+import { Condition } from "../parts/mark.tsx";
+import { type Column, Table } from "../parts/table.tsx";
 
 interface Row extends VerificationStatus {
   readonly nodeId: number;

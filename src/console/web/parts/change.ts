@@ -1,5 +1,5 @@
-import { post } from "../shell/requests.js";
-import { toast } from "./toast.js";
+import { post } from "../shell/requests.ts";
+import { toast } from "./toast.tsx";
 
 /** Returns the `run` of a dialog that posts one request, and then shows `outcome`. */
 export const change =

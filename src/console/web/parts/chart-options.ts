@@ -1,6 +1,6 @@
 import type uPlot from "uplot";
-import { formatClock, formatDay, formatDuration, formatMinute, type Zone } from "../model/format.js";
-import type { ChartProps } from "./chart.js";
+import { formatClock, formatDay, formatDuration, formatMinute, type Zone } from "../model/format.ts";
+import type { ChartProps } from "./chart.tsx";
 
 const DAY_MS = 86_400_000;
 

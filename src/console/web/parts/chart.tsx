@@ -1,9 +1,9 @@
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import { formatClock, UNKNOWN } from "../model/format.js";
-import { isDark, zone } from "../shell/preferences.js";
-import { chartOptions } from "./chart-options.js";
+import { formatClock, UNKNOWN } from "../model/format.ts";
+import { isDark, zone } from "../shell/preferences.ts";
+import { chartOptions } from "./chart-options.ts";
 
 /** A line of a chart. The first one is solid, the second dashed. */
 export interface Curve {

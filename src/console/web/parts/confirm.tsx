@@ -1,13 +1,13 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
-import { messageOf } from "../shell/requests.js";
-import { ALTER_CLUSTER } from "../shell/rights.js";
-import { navigate } from "../shell/route.js";
-import { change } from "./change.js";
-import { Dialog, openDialog, useCloseDialog } from "./dialog.js";
-import { ActionButton } from "./permitted.js";
-import { toast } from "./toast.js";
+import { messageOf } from "../shell/requests.ts";
+import { ALTER_CLUSTER } from "../shell/rights.ts";
+import { navigate } from "../shell/route.ts";
+import { change } from "./change.ts";
+import { Dialog, openDialog, useCloseDialog } from "./dialog.tsx";
+import { ActionButton } from "./permitted.tsx";
+import { toast } from "./toast.tsx";
 
 interface Confirmation<Answer> {
   /** The question, with the names that are involved. */

@@ -1,7 +1,7 @@
 import { signal } from "@preact/signals";
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useLayoutEffect, useRef } from "preact/hooks";
-import { enterDialog } from "../shell/browser-history.js";
+import { enterDialog } from "../shell/browser-history.ts";
 
 interface Opening {
   readonly id: number;

@@ -1,9 +1,9 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
-import { get, messageOf } from "../shell/requests.js";
-import { AdvisedUpgrade } from "./confirm.js";
-import { Skeleton } from "./state.js";
+import { get, messageOf } from "../shell/requests.ts";
+import { AdvisedUpgrade } from "./confirm.tsx";
+import { Skeleton } from "./state.tsx";
 
 interface FetchedProps<Answer> {
   readonly path: string;

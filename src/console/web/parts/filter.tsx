@@ -1,6 +1,6 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
-import type { Timer } from "../../../base/ports.js";
-import { browserClock } from "../browser-clock.js";
+import type { Timer } from "../../../base/ports.ts";
+import { browserClock } from "../browser-clock.ts";
 
 const TYPING_MS = 200;
 

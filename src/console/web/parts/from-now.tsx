@@ -1,7 +1,7 @@
-import { formatClock, formatDay, UNKNOWN } from "../model/format.js";
-import { formatFromNow } from "../model/queues.js";
-import { measuredMs } from "../shell/cluster.js";
-import { zone } from "../shell/preferences.js";
+import { formatClock, formatDay, UNKNOWN } from "../model/format.ts";
+import { formatFromNow } from "../model/queues.ts";
+import { measuredMs } from "../shell/cluster.ts";
+import { zone } from "../shell/preferences.ts";
 
 interface FromNowProps {
   readonly timeMs: number | undefined;

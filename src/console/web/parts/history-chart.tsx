@@ -1,10 +1,10 @@
 import { signal } from "@preact/signals";
 import { useEffect, useMemo } from "preact/hooks";
-import type { History } from "../../../client/index.js";
-import { usePolled } from "../shell/polled.js";
-import { Chart, type ChartProps } from "./chart.js";
-import { Choice } from "./choice.js";
-import { Failure } from "./state.js";
+import type { History } from "../../../client/index.ts";
+import { usePolled } from "../shell/polled.ts";
+import { Chart, type ChartProps } from "./chart.tsx";
+import { Choice } from "./choice.tsx";
+import { Failure } from "./state.tsx";
 
 const RANGES = [
   { value: "900000", text: "15 min", words: "15 minutes" },

@@ -1,5 +1,5 @@
-import type { FlowJobState } from "../../../client/index.js";
-import { Condition, type Severity } from "./mark.js";
+import type { FlowJobState } from "../../../client/index.ts";
+import { Condition, type Severity } from "./mark.tsx";
 
 type State = FlowJobState | "finished";
 

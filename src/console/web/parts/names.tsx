@@ -1,11 +1,11 @@
 /** Shows topics and queue groups under the names that their users gave them, and finds their pages. */
 import { useContext } from "preact/hooks";
-import { type Displayed, shownKind, shownName } from "../../../base/topics/display-name.js";
-import type { TopicAnswer } from "../../api/messages.js";
-import { usePolled } from "../shell/polled.js";
-import { Protocols } from "../shell/protocol-pages.js";
-import { pathOf } from "../shell/requests.js";
-import { links } from "../shell/route.js";
+import { type Displayed, shownKind, shownName } from "../../../base/topics/display-name.ts";
+import type { TopicAnswer } from "../../api/messages.ts";
+import { usePolled } from "../shell/polled.ts";
+import { Protocols } from "../shell/protocol-pages.ts";
+import { pathOf } from "../shell/requests.ts";
+import { links } from "../shell/route.ts";
 
 /** The name of a topic, or with `group` of a queue group. A small line below it says what it is, or where. */
 export function Name({ topic, group, display }: Displayed) {

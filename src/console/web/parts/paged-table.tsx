@@ -1,14 +1,14 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
-import type { StatisticsPage } from "../../../client/index.js";
-import { formatCount, plural } from "../model/format.js";
-import { usePolled } from "../shell/polled.js";
-import { withQuery } from "../shell/requests.js";
-import { changeQuery, route } from "../shell/route.js";
-import { Filter } from "./filter.js";
-import { Loaded } from "./state.js";
-import { type Column, Table } from "./table.js";
+import type { StatisticsPage } from "../../../client/index.ts";
+import { formatCount, plural } from "../model/format.ts";
+import { usePolled } from "../shell/polled.ts";
+import { withQuery } from "../shell/requests.ts";
+import { changeQuery, route } from "../shell/route.ts";
+import { Filter } from "./filter.tsx";
+import { Loaded } from "./state.tsx";
+import { type Column, Table } from "./table.tsx";
 
 const PAGE_SIZE = 100;
 const POLL_MS = 2_000;

@@ -1,8 +1,8 @@
 /** How the page shows that the user lacks a permission. */
 import type { ComponentChildren } from "preact";
-import type { Permission } from "../../../base/access/access.js";
-import { lacks, offersChanges, reasonOf } from "../shell/rights.js";
-import { toast } from "./toast.js";
+import type { Permission } from "../../../base/access/access.ts";
+import { lacks, offersChanges, reasonOf } from "../shell/rights.ts";
+import { toast } from "./toast.tsx";
 
 interface ButtonProps {
   readonly needs: Permission;

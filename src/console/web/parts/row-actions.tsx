@@ -1,4 +1,4 @@
-import type { Column } from "./table.js";
+import type { Column } from "./table.tsx";
 
 /** The buttons of a row by their texts. False omits one. */
 type RowActions = Readonly<Record<string, (() => void) | false>>;

@@ -2,12 +2,12 @@
 
 import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { browserClock } from "../browser-clock.js";
-import { formatDuration } from "../model/format.js";
-import { cluster } from "../shell/cluster.js";
-import type { Polled } from "../shell/polled.js";
-import { isDenied, messageOf } from "../shell/requests.js";
-import { AdvisedUpgrade } from "./confirm.js";
+import { browserClock } from "../browser-clock.ts";
+import { formatDuration } from "../model/format.ts";
+import { cluster } from "../shell/cluster.ts";
+import type { Polled } from "../shell/polled.ts";
+import { isDenied, messageOf } from "../shell/requests.ts";
+import { AdvisedUpgrade } from "./confirm.tsx";
 
 const LATE_MS = 5_000;
 const STALE_MS = 30_000;

@@ -1,7 +1,7 @@
 import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import type { Timer } from "../../../base/ports.js";
-import { browserClock } from "../browser-clock.js";
+import type { Timer } from "../../../base/ports.ts";
+import { browserClock } from "../browser-clock.ts";
 
 const SHOWN_MS = 6_000;
 

@@ -5,7 +5,7 @@
  * another way, because `history.back()` is asynchronous and would race with the next link or dialog. Without an open
  * dialog, Back and Forward pass over the pair of entries in one step.
  */
-import { browserClock } from "../browser-clock.js";
+import { browserClock } from "../browser-clock.ts";
 
 /** The state of an entry that belongs to a pair. */
 interface Paired {

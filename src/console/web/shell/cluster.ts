@@ -1,7 +1,7 @@
 import { signal } from "@preact/signals";
-import type { ClusterAnswer } from "../../api/messages.js";
-import { browserClock } from "../browser-clock.js";
-import type { Polled } from "./polled.js";
+import type { ClusterAnswer } from "../../api/messages.ts";
+import { browserClock } from "../browser-clock.ts";
+import type { Polled } from "./polled.ts";
 
 /**
  * The state of the cluster, which the frame of the page requests for all views. It stays empty for a user who may not

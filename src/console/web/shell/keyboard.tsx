@@ -1,4 +1,4 @@
-import { CloseRow, Dialog, openDialog } from "../parts/dialog.js";
+import { CloseRow, Dialog, openDialog } from "../parts/dialog.tsx";
 
 const KEYS: readonly (readonly [key: string, effect: string])[] = [
   ["/", "Filter or search"],

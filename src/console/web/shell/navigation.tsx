@@ -1,16 +1,16 @@
 import type { ComponentChildren } from "preact";
 import { useContext } from "preact/hooks";
-import { formatClock } from "../model/format.js";
-import { Logo } from "../parts/logo.js";
-import { toast } from "../parts/toast.js";
-import { cluster } from "./cluster.js";
-import { showKeys } from "./keyboard.js";
-import { isDark, theme, zone } from "./preferences.js";
-import { Protocols } from "./protocol-pages.js";
-import { messageOf } from "./requests.js";
-import { DESCRIBE_CLUSTER, lacks, onSchemas } from "./rights.js";
-import { route } from "./route.js";
-import { logOut, session } from "./session.js";
+import { formatClock } from "../model/format.ts";
+import { Logo } from "../parts/logo.tsx";
+import { toast } from "../parts/toast.tsx";
+import { cluster } from "./cluster.ts";
+import { showKeys } from "./keyboard.tsx";
+import { isDark, theme, zone } from "./preferences.ts";
+import { Protocols } from "./protocol-pages.ts";
+import { messageOf } from "./requests.ts";
+import { DESCRIBE_CLUSTER, lacks, onSchemas } from "./rights.ts";
+import { route } from "./route.ts";
+import { logOut, session } from "./session.ts";
 
 /** How often the item of a protocol asks whether the protocol is in use. */
 export const PROTOCOL_POLL_MS = 30_000;

@@ -1,8 +1,8 @@
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import type { Timer } from "../../../base/ports.js";
-import { browserClock } from "../browser-clock.js";
-import { get, isDenied } from "./requests.js";
+import type { Timer } from "../../../base/ports.ts";
+import { browserClock } from "../browser-clock.ts";
+import { get, isDenied } from "./requests.ts";
 
 /** What a page knows about an answer that it requests again and again. */
 export interface Polled<Answer> {

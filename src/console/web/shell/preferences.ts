@@ -3,7 +3,7 @@
  * as the page.
  */
 import { computed, effect, signal } from "@preact/signals";
-import type { Zone } from "../model/format.js";
+import type { Zone } from "../model/format.ts";
 
 type Theme = "system" | "light" | "dark";
 

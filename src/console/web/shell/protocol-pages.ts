@@ -1,8 +1,8 @@
 import { type ComponentChild, type ComponentType, createContext } from "preact";
-import type { Permission } from "../../../base/access/access.js";
-import type { DisplayName, Problem, TopicParty } from "../../../client/index.js";
-import type { Advice } from "../model/advice.js";
-import type { Route } from "./route.js";
+import type { Permission } from "../../../base/access/access.ts";
+import type { DisplayName, Problem, TopicParty } from "../../../client/index.ts";
+import type { Advice } from "../model/advice.ts";
+import type { Route } from "./route.ts";
 
 /** What a protocol adds to the console. */
 export interface ProtocolPages {

@@ -1,5 +1,5 @@
 import { signal } from "@preact/signals";
-import type { ApiError } from "../../api/messages.js";
+import type { ApiError } from "../../api/messages.ts";
 
 /** A request that failed. `reason` is `UNREACHABLE` if the broker gave no answer. */
 export class RequestError extends Error {

@@ -1,6 +1,6 @@
 /** What the page offers to the user. This only spares the user a refusal: the brokers decide. */
-import { allows, type CredentialKind, type Operation, type Permission } from "../../../base/access/access.js";
-import { session } from "./session.js";
+import { allows, type CredentialKind, type Operation, type Permission } from "../../../base/access/access.ts";
+import { session } from "./session.ts";
 
 export const onTopic = (operation: Operation, name: string): Permission => ({ operation, resource: "topic", name });
 export const onGroup = (operation: Operation, name: string): Permission => ({ operation, resource: "group", name });

@@ -1,7 +1,7 @@
 import { signal } from "@preact/signals";
-import type { JobPlace } from "../../../client/index.js";
-import { enterPage, followTraversal, replaceAddress } from "./browser-history.js";
-import { pathOf, withQuery } from "./requests.js";
+import type { JobPlace } from "../../../client/index.ts";
+import { enterPage, followTraversal, replaceAddress } from "./browser-history.ts";
+import { pathOf, withQuery } from "./requests.ts";
 
 /** The page's address: its decoded path segments and its parameters. */
 export interface Route {

@@ -4,9 +4,9 @@
  */
 import { signal } from "@preact/signals";
 import { useEffect, useLayoutEffect } from "preact/hooks";
-import type { LoginRequest, RedirectAnswer, SessionAnswer } from "../../api/messages.js";
-import { usePolled } from "./polled.js";
-import { post, refusals } from "./requests.js";
+import type { LoginRequest, RedirectAnswer, SessionAnswer } from "../../api/messages.ts";
+import { usePolled } from "./polled.ts";
+import { post, refusals } from "./requests.ts";
 
 const POLL_MS = 5_000;
 

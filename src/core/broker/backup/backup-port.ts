@@ -1,8 +1,8 @@
 /** The interface of the data plane for backups and restores. backup.proto describes the requests. */
-import type { CopiedBatch } from "../../../base/records/copied-batch.js";
-import type { CopyTarget } from "../copies/copies-port.js";
-import type { FinishedJobs } from "../queues/state/queue-steps.js";
-import type { DetailsPage } from "./details/details-page.js";
+import type { CopiedBatch } from "../../../base/records/copied-batch.ts";
+import type { CopyTarget } from "../copies/copies-port.ts";
+import type { FinishedJobs } from "../queues/state/queue-steps.ts";
+import type { DetailsPage } from "./details/details-page.ts";
 
 export interface Backup {
   capture(at: CopyTarget, choice?: { readonly withHalfMessages?: boolean }): Promise<CapturedPartition>;

@@ -1,25 +1,25 @@
 /** Reads the batches of a partition for a backup. */
 
-import { QuireError } from "../../../base/errors.js";
-import { logIndex, offset as toOffset } from "../../../base/ids.js";
-import { backupLimits } from "../../../base/limits.js";
-import { endOffsetOf, type Frame, hasPlainBody } from "../../../base/records/frame.js";
-import { plainHeader } from "../../../base/records/record-batch.js";
-import type { TopicPartition } from "../../cluster/view.js";
-import { EntryKind, type Replica } from "../../replica/replica-ports.js";
-import { PassState } from "../compaction/pass-state.js";
-import { AS_COPY, copiedBatch, type RestOptions, restOf } from "../copies/read-copy.js";
-import { encodeJobIndex } from "../formats/job-index.js";
-import type { RecordCodec } from "../formats/record-codec.js";
-import { largestTimestampMs } from "../formats/record-times.js";
-import { findState } from "../partition/partition-state.js";
-import { type CarriedRecord, decodeCarriedRecords } from "../queues/state/carried-entry.js";
-import { QueueState } from "../queues/state/queue-state.js";
-import { Cursor, type CursorOptions } from "../read/cursor.js";
-import { abortedOffsets, compactedOffset, earliestOffset } from "../readable-range.js";
-import { historyOf } from "../tiers/state/history-of.js";
-import { TierState } from "../tiers/state/tier-state.js";
-import type { Exported, ExportedBatch, ExportRange } from "./backup-port.js";
+import { QuireError } from "../../../base/errors.ts";
+import { logIndex, offset as toOffset } from "../../../base/ids.ts";
+import { backupLimits } from "../../../base/limits.ts";
+import { endOffsetOf, type Frame, hasPlainBody } from "../../../base/records/frame.ts";
+import { plainHeader } from "../../../base/records/record-batch.ts";
+import type { TopicPartition } from "../../cluster/view.ts";
+import { EntryKind, type Replica } from "../../replica/replica-ports.ts";
+import { PassState } from "../compaction/pass-state.ts";
+import { AS_COPY, copiedBatch, type RestOptions, restOf } from "../copies/read-copy.ts";
+import { encodeJobIndex } from "../formats/job-index.ts";
+import type { RecordCodec } from "../formats/record-codec.ts";
+import { largestTimestampMs } from "../formats/record-times.ts";
+import { findState } from "../partition/partition-state.ts";
+import { type CarriedRecord, decodeCarriedRecords } from "../queues/state/carried-entry.ts";
+import { QueueState } from "../queues/state/queue-state.ts";
+import { Cursor, type CursorOptions } from "../read/cursor.ts";
+import { abortedOffsets, compactedOffset, earliestOffset } from "../readable-range.ts";
+import { historyOf } from "../tiers/state/history-of.ts";
+import { TierState } from "../tiers/state/tier-state.ts";
+import type { Exported, ExportedBatch, ExportRange } from "./backup-port.ts";
 
 /** Returns batches from the log, without waiting for open transactions. @throws QuireError as `Cursor.read` */
 export async function exportLog(

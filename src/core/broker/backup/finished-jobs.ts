@@ -1,7 +1,7 @@
-import { backupLimits } from "../../../base/limits.js";
-import type { GroupState } from "../queues/state/group-state.js";
-import type { DeadLetter } from "../queues/state/queue-steps.js";
-import type { CapturedJobs } from "./backup-port.js";
+import { backupLimits } from "../../../base/limits.ts";
+import type { GroupState } from "../queues/state/group-state.ts";
+import type { DeadLetter } from "../queues/state/queue-steps.ts";
+import type { CapturedJobs } from "./backup-port.ts";
 
 /** Returns a page of the finished jobs from `from` to `end`. */
 export function finishedJobs(

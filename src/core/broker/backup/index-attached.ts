@@ -2,23 +2,23 @@
  * An attached partition begins without the state that its batches had built: delays, priorities, job ids and flows. A
  * restore builds it again.
  */
-import { QuireError } from "../../../base/errors.js";
-import { offset as toOffset } from "../../../base/ids.js";
-import { backupLimits } from "../../../base/limits.js";
-import type { Frame } from "../../../base/records/frame.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import { recordIndexOf } from "../copies/copy-entries.js";
-import { AS_COPY, copiedBatch } from "../copies/read-copy.js";
-import { isUntouchedCopy } from "../copies/state/is-untouched-copy.js";
-import { commitsHalfMessage, decodeHalfIndex } from "../formats/half-index.js";
-import { decodeJobIndex, encodeJobIndex } from "../formats/job-index.js";
-import { findState } from "../partition/partition-state.js";
-import type { LedQueuePartition } from "../queues/leader/led-partition.js";
-import type { IndexAttachedStep } from "../queues/state/queue-steps.js";
-import { Cursor, type CursorOptions } from "../read/cursor.js";
-import { earliestOffset } from "../readable-range.js";
-import { TierState } from "../tiers/state/tier-state.js";
-import type { Indexed } from "./backup-port.js";
+import { QuireError } from "../../../base/errors.ts";
+import { offset as toOffset } from "../../../base/ids.ts";
+import { backupLimits } from "../../../base/limits.ts";
+import type { Frame } from "../../../base/records/frame.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import { recordIndexOf } from "../copies/copy-entries.ts";
+import { AS_COPY, copiedBatch } from "../copies/read-copy.ts";
+import { isUntouchedCopy } from "../copies/state/is-untouched-copy.ts";
+import { commitsHalfMessage, decodeHalfIndex } from "../formats/half-index.ts";
+import { decodeJobIndex, encodeJobIndex } from "../formats/job-index.ts";
+import { findState } from "../partition/partition-state.ts";
+import type { LedQueuePartition } from "../queues/leader/led-partition.ts";
+import type { IndexAttachedStep } from "../queues/state/queue-steps.ts";
+import { Cursor, type CursorOptions } from "../read/cursor.ts";
+import { earliestOffset } from "../readable-range.ts";
+import { TierState } from "../tiers/state/tier-state.ts";
+import type { Indexed } from "./backup-port.ts";
 
 const JOBS_PER_STEP = 256;
 

@@ -1,28 +1,28 @@
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { backupLimits } from "../../../base/limits.js";
-import { COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.js";
-import type { GroupsView } from "../../cluster/group-info.js";
-import type { ClusterView } from "../../cluster/view.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import { ChunkDirectory } from "../compaction/chunk-directory.js";
-import { copiedPartition } from "../copies/copied-partition.js";
-import type { CopyTarget } from "../copies/copies-port.js";
-import type { RestOptions } from "../copies/read-copy.js";
-import { GroupOffsetTable } from "../group-offsets/group-offset-table.js";
-import { isDeletedGroup } from "../group-offsets/group-owners.js";
-import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
-import type { LeaderParts } from "../partition/leader-parts.js";
-import { findState } from "../partition/partition-state.js";
-import { ProducerTable } from "../producers/producer-table.js";
-import { FlowState } from "../queues/flows/flow-state.js";
-import type { LocalQueues } from "../queues/local-queues.js";
-import { QueueState } from "../queues/state/queue-state.js";
-import type { FinishedJobs } from "../queues/state/queue-steps.js";
-import type { CursorOptions } from "../read/cursor.js";
-import { earliestOffset } from "../readable-range.js";
-import { TierState } from "../tiers/state/tier-state.js";
-import { OpenTransactions } from "../transactions/participant/open-transactions.js";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { backupLimits } from "../../../base/limits.ts";
+import { COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.ts";
+import type { GroupsView } from "../../cluster/group-info.ts";
+import type { ClusterView } from "../../cluster/view.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import { ChunkDirectory } from "../compaction/chunk-directory.ts";
+import { copiedPartition } from "../copies/copied-partition.ts";
+import type { CopyTarget } from "../copies/copies-port.ts";
+import type { RestOptions } from "../copies/read-copy.ts";
+import { GroupOffsetTable } from "../group-offsets/group-offset-table.ts";
+import { isDeletedGroup } from "../group-offsets/group-owners.ts";
+import { type ConfirmOptions, confirm } from "../partition/confirm-read.ts";
+import type { LeaderParts } from "../partition/leader-parts.ts";
+import { findState } from "../partition/partition-state.ts";
+import { ProducerTable } from "../producers/producer-table.ts";
+import { FlowState } from "../queues/flows/flow-state.ts";
+import type { LocalQueues } from "../queues/local-queues.ts";
+import { QueueState } from "../queues/state/queue-state.ts";
+import type { FinishedJobs } from "../queues/state/queue-steps.ts";
+import type { CursorOptions } from "../read/cursor.ts";
+import { earliestOffset } from "../readable-range.ts";
+import { TierState } from "../tiers/state/tier-state.ts";
+import { OpenTransactions } from "../transactions/participant/open-transactions.ts";
 import type {
   Backup,
   CapturedJobs,
@@ -33,12 +33,12 @@ import type {
   ExportedDetails,
   ExportRange,
   Indexed,
-} from "./backup-port.js";
-import { exportDetails, hasJobDetails } from "./details/export-details.js";
-import { importDetails } from "./details/import-details.js";
-import { exportCarried, exportLog } from "./export-batches.js";
-import { finishedJobs } from "./finished-jobs.js";
-import { indexAttached, takesAttachedJobs } from "./index-attached.js";
+} from "./backup-port.ts";
+import { exportDetails, hasJobDetails } from "./details/export-details.ts";
+import { importDetails } from "./details/import-details.ts";
+import { exportCarried, exportLog } from "./export-batches.ts";
+import { finishedJobs } from "./finished-jobs.ts";
+import { indexAttached, takesAttachedJobs } from "./index-attached.ts";
 
 export interface BackupOptions extends ConfirmOptions, CursorOptions, RestOptions {
   readonly view: ClusterView;

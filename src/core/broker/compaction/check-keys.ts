@@ -1,7 +1,7 @@
-import { QuireError } from "../../../base/errors.js";
-import { Compression } from "../../../base/records/record-batch.js";
-import type { ProduceRequest } from "../data-plane-port.js";
-import type { RecordCodec, RecordCursor } from "../formats/record-codec.js";
+import { QuireError } from "../../../base/errors.ts";
+import { Compression } from "../../../base/records/record-batch.ts";
+import type { ProduceRequest } from "../data-plane-port.ts";
+import type { RecordCodec, RecordCursor } from "../formats/record-codec.ts";
 
 /**
  * Refuses a batch for a compacted topic if a record has no key, because compaction would keep that record for ever.

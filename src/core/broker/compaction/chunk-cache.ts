@@ -1,10 +1,10 @@
-import type { Frame } from "../../../base/records/frame.js";
-import { frameBytes } from "../../../base/records/frame-codec.js";
-import { firstPosition } from "../formats/first-position.js";
-import type { RecordCodec } from "../formats/record-codec.js";
-import type { Chunk } from "./chunk-directory.js";
-import { endOfFragment, type Fragment, frameOfFragment } from "./fragments.js";
-import { type ChunkLog, readChunk } from "./read-chunk.js";
+import type { Frame } from "../../../base/records/frame.ts";
+import { frameBytes } from "../../../base/records/frame-codec.ts";
+import { firstPosition } from "../formats/first-position.ts";
+import type { RecordCodec } from "../formats/record-codec.ts";
+import type { Chunk } from "./chunk-directory.ts";
+import { endOfFragment, type Fragment, frameOfFragment } from "./fragments.ts";
+import { type ChunkLog, readChunk } from "./read-chunk.ts";
 
 const CHUNKS_MAX = 8;
 

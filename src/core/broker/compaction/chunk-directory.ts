@@ -1,6 +1,6 @@
-import { ByteReader, ByteWriter } from "../formats/bytes.js";
-import { firstPosition } from "../formats/first-position.js";
-import type { ModuleState } from "../partition/partition-module.js";
+import { ByteReader, ByteWriter } from "../formats/bytes.ts";
+import { firstPosition } from "../formats/first-position.ts";
+import type { ModuleState } from "../partition/partition-module.ts";
 
 /** What the directory knows about the records of a chunk. */
 export interface ChunkSummary {

@@ -1,12 +1,12 @@
-import { QuireError } from "../../../base/errors.js";
-import { KIB, MIB } from "../../../base/limits.js";
-import { ownBuffer } from "../../../base/own-buffer.js";
-import type { Moment } from "../../../base/ports.js";
-import { Compression } from "../../../base/records/record-batch.js";
-import type { RecordCodec } from "../formats/record-codec.js";
-import type { ChunkSummary } from "./chunk-directory.js";
-import { endOfFragment, type Fragment, FragmentTableWriter } from "./fragments.js";
-import type { ChunkStep } from "./pass-steps.js";
+import { QuireError } from "../../../base/errors.ts";
+import { KIB, MIB } from "../../../base/limits.ts";
+import { ownBuffer } from "../../../base/own-buffer.ts";
+import type { Moment } from "../../../base/ports.ts";
+import { Compression } from "../../../base/records/record-batch.ts";
+import type { RecordCodec } from "../formats/record-codec.ts";
+import type { ChunkSummary } from "./chunk-directory.ts";
+import { endOfFragment, type Fragment, FragmentTableWriter } from "./fragments.ts";
+import type { ChunkStep } from "./pass-steps.ts";
 
 /**
  * A chunk is full at this size or this number of fragments. A consumer that wants one record reads and decodes its

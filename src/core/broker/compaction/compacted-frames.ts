@@ -1,10 +1,10 @@
-import type { Frame } from "../../../base/records/frame.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import { findState } from "../partition/partition-state.js";
-import { historyOf } from "../tiers/state/history-of.js";
-import type { ChunkCache } from "./chunk-cache.js";
-import { ChunkDirectory } from "./chunk-directory.js";
-import { endOfFragment, frameOfFragment } from "./fragments.js";
+import type { Frame } from "../../../base/records/frame.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import { findState } from "../partition/partition-state.ts";
+import { historyOf } from "../tiers/state/history-of.ts";
+import type { ChunkCache } from "./chunk-cache.ts";
+import { ChunkDirectory } from "./chunk-directory.ts";
+import { endOfFragment, frameOfFragment } from "./fragments.ts";
 
 export interface CompactedFrames {
   /** The fragments from the offset on, hidden ones too. */

@@ -1,7 +1,7 @@
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import type { PartitionModule } from "../partition/partition-module.js";
-import { ChunkDirectory } from "./chunk-directory.js";
-import { PassState } from "./pass-state.js";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import type { PartitionModule } from "../partition/partition-module.ts";
+import { ChunkDirectory } from "./chunk-directory.ts";
+import { PassState } from "./pass-state.ts";
 
 /** `Compactor` manages the partitions that this broker leads, because they share the memory for keys. */
 export const compactionModules: readonly PartitionModule[] = [

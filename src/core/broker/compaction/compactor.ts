@@ -1,25 +1,25 @@
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import { type NodeId, offset } from "../../../base/ids.js";
-import { MIB } from "../../../base/limits.js";
-import type { Clock, ClusterTime, Logger, Metrics, Random } from "../../../base/ports.js";
-import type { BackgroundLane } from "../../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
-import { compactionOf, hasRetention, tombstoneRetentionOf } from "../../../base/topics/cleanup.js";
-import { servedBytesMaxOf } from "../../../base/topics/size-limits.js";
-import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
-import type { Leadership, Replica } from "../../replica/replica-ports.js";
-import type { RecordCodec } from "../formats/record-codec.js";
-import { DueReplicas, type DueReplicasOptions } from "../partition/due-replicas.js";
-import type { LeaderParts } from "../partition/leader-parts.js";
-import { PartitionState } from "../partition/partition-state.js";
-import type { LocalQueues } from "../queues/local-queues.js";
-import type { ReadPace } from "../read/read-pace.js";
-import { historyOf } from "../tiers/state/history-of.js";
-import { Pass, type PassResult } from "./pass.js";
-import { PassLog } from "./pass-log.js";
-import { bytesSince, type PassPlan, planPass } from "./pass-plan.js";
-import { ALL_PASSED, PassState } from "./pass-state.js";
-import type { Relatives } from "./relatives.js";
+import { QuireError, toQuireError } from "../../../base/errors.ts";
+import { type NodeId, offset } from "../../../base/ids.ts";
+import { MIB } from "../../../base/limits.ts";
+import type { Clock, ClusterTime, Logger, Metrics, Random } from "../../../base/ports.ts";
+import type { BackgroundLane } from "../../../base/scheduler/scheduler.ts";
+import { runSliced, type Sliced } from "../../../base/scheduler/sliced.ts";
+import { compactionOf, hasRetention, tombstoneRetentionOf } from "../../../base/topics/cleanup.ts";
+import { servedBytesMaxOf } from "../../../base/topics/size-limits.ts";
+import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.ts";
+import type { Leadership, Replica } from "../../replica/replica-ports.ts";
+import type { RecordCodec } from "../formats/record-codec.ts";
+import { DueReplicas, type DueReplicasOptions } from "../partition/due-replicas.ts";
+import type { LeaderParts } from "../partition/leader-parts.ts";
+import { PartitionState } from "../partition/partition-state.ts";
+import type { LocalQueues } from "../queues/local-queues.ts";
+import type { ReadPace } from "../read/read-pace.ts";
+import { historyOf } from "../tiers/state/history-of.ts";
+import { Pass, type PassResult } from "./pass.ts";
+import { PassLog } from "./pass-log.ts";
+import { bytesSince, type PassPlan, planPass } from "./pass-plan.ts";
+import { ALL_PASSED, PassState } from "./pass-state.ts";
+import type { Relatives } from "./relatives.ts";
 
 /**
  * After a failed pass, a partition waits for this number of checks, because the next pass would read the same records

@@ -6,16 +6,16 @@
  * from the fragment before, so that a fragment costs about 7 bytes, whereas the header of a frame has 128.
  */
 
-import { crc32 } from "../../../base/algorithms/crc32.js";
-import { logIndex, offset, term } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import { BodyFormat, type Frame } from "../../../base/records/frame.js";
-import { KafkaCompression, kafkaCompressionOf } from "../../../base/records/kafka-batch.js";
-import { Compression, type CompressionCode } from "../../../base/records/record-batch.js";
-import { ByteReader, ByteWriter } from "../formats/bytes.js";
-import { corruptEntry } from "../formats/corrupt-entry.js";
-import { jobIndexOf } from "../formats/merged-index.js";
+import { crc32 } from "../../../base/algorithms/crc32.ts";
+import { logIndex, offset, term } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import { BodyFormat, type Frame } from "../../../base/records/frame.ts";
+import { KafkaCompression, kafkaCompressionOf } from "../../../base/records/kafka-batch.ts";
+import { Compression, type CompressionCode } from "../../../base/records/record-batch.ts";
+import { ByteReader, ByteWriter } from "../formats/bytes.ts";
+import { corruptEntry } from "../formats/corrupt-entry.ts";
+import { jobIndexOf } from "../formats/merged-index.ts";
 
 export interface Fragment {
   readonly baseOffset: number;

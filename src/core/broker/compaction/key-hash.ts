@@ -1,4 +1,4 @@
-import type { Random } from "../../../base/ports.js";
+import type { Random } from "../../../base/ports.ts";
 
 /** The number of 32-bit words in a hash. */
 export const HASH_WORDS = 3;

@@ -1,4 +1,4 @@
-import { assert } from "../../../base/assert.js";
+import { assert } from "../../../base/assert.ts";
 
 const SLOT_WORDS = 3;
 const SLOT_BYTES = 4 * SLOT_WORDS;

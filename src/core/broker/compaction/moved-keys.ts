@@ -1,10 +1,10 @@
-import type { Growth } from "../../../base/topics/growth.js";
-import type { Fragment } from "./fragments.js";
-import { HASH_WORDS, type KeySecret } from "./key-hash.js";
-import { KeyMap } from "./key-map.js";
-import { ALL_PASSED, type PassedOffsets, RECOVERIES } from "./pass-state.js";
-import { RecordType, type ScannedRecords } from "./scanned-records.js";
-import { type KeyReading, routingHashes, type SuccessorPage, type SuccessorQuery } from "./successors.js";
+import type { Growth } from "../../../base/topics/growth.ts";
+import type { Fragment } from "./fragments.ts";
+import { HASH_WORDS, type KeySecret } from "./key-hash.ts";
+import { KeyMap } from "./key-map.ts";
+import { ALL_PASSED, type PassedOffsets, RECOVERIES } from "./pass-state.ts";
+import { RecordType, type ScannedRecords } from "./scanned-records.ts";
+import { type KeyReading, routingHashes, type SuccessorPage, type SuccessorQuery } from "./successors.ts";
 
 /** An answer takes about 500 KiB. */
 const PAGE_KEYS_MAX = 16_384;

@@ -1,20 +1,20 @@
-import { QuireError } from "../../../base/errors.js";
-import { indexPlus, type LogIndex, offset } from "../../../base/ids.js";
-import { MIB } from "../../../base/limits.js";
-import type { Counter } from "../../../base/ports.js";
-import { endOffsetOf, type Frame, hasRecords } from "../../../base/records/frame.js";
-import { frameBytes } from "../../../base/records/frame-codec.js";
-import { EntryKind, type Placed, type Proposal, type Replica } from "../../replica/replica-ports.js";
-import { memoryForReads } from "../../storage/log.js";
-import type { RecordCodec } from "../formats/record-codec.js";
-import type { ReadPace } from "../read/read-pace.js";
-import { abortedOffsets } from "../readable-range.js";
-import { historyOf } from "../tiers/state/history-of.js";
-import type { Chunk } from "./chunk-directory.js";
-import { type Fragment, fragmentOfFrame } from "./fragments.js";
-import type { PassState } from "./pass-state.js";
-import { type ChunkStep, type EndStep, encodeStep } from "./pass-steps.js";
-import { type ReadChunk, readChunk } from "./read-chunk.js";
+import { QuireError } from "../../../base/errors.ts";
+import { indexPlus, type LogIndex, offset } from "../../../base/ids.ts";
+import { MIB } from "../../../base/limits.ts";
+import type { Counter } from "../../../base/ports.ts";
+import { endOffsetOf, type Frame, hasRecords } from "../../../base/records/frame.ts";
+import { frameBytes } from "../../../base/records/frame-codec.ts";
+import { EntryKind, type Placed, type Proposal, type Replica } from "../../replica/replica-ports.ts";
+import { memoryForReads } from "../../storage/log.ts";
+import type { RecordCodec } from "../formats/record-codec.ts";
+import type { ReadPace } from "../read/read-pace.ts";
+import { abortedOffsets } from "../readable-range.ts";
+import { historyOf } from "../tiers/state/history-of.ts";
+import type { Chunk } from "./chunk-directory.ts";
+import { type Fragment, fragmentOfFrame } from "./fragments.ts";
+import type { PassState } from "./pass-state.ts";
+import { type ChunkStep, type EndStep, encodeStep } from "./pass-steps.ts";
+import { type ReadChunk, readChunk } from "./read-chunk.ts";
 
 const READ_BYTES = MIB;
 /** The number of steps that may wait for their commit. A batch of a producer waits behind them. */

@@ -4,18 +4,18 @@
  * waits longer, but at most for the segment age.
  */
 
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import { KIB, MIB } from "../../../base/limits.js";
-import type { Moment } from "../../../base/ports.js";
-import type { CompactionSettings } from "../../../base/topics/cleanup.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { PartitionState } from "../partition/partition-state.js";
-import { QueueState } from "../queues/state/queue-state.js";
-import { wholeLogOf } from "../tiers/state/whole-log.js";
-import { OpenTransactions } from "../transactions/participant/open-transactions.js";
-import { ChunkDirectory } from "./chunk-directory.js";
-import type { Descendant } from "./moved-keys.js";
-import { PassState } from "./pass-state.js";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import { KIB, MIB } from "../../../base/limits.ts";
+import type { Moment } from "../../../base/ports.ts";
+import type { CompactionSettings } from "../../../base/topics/cleanup.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { PartitionState } from "../partition/partition-state.ts";
+import { QueueState } from "../queues/state/queue-state.ts";
+import { wholeLogOf } from "../tiers/state/whole-log.ts";
+import { OpenTransactions } from "../transactions/participant/open-transactions.ts";
+import { ChunkDirectory } from "./chunk-directory.ts";
+import type { Descendant } from "./moved-keys.ts";
+import { PassState } from "./pass-state.ts";
 
 /** A log that has doubled gets a pass at once if it has grown by at least this size. */
 const GROWTH_BYTES_MIN = MIB;

@@ -1,12 +1,12 @@
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import type { Frame } from "../../../base/records/frame.js";
-import { frameBytes } from "../../../base/records/frame-codec.js";
-import type { ModuleState, ModuleStates } from "../partition/partition-module.js";
-import { QueueState } from "../queues/state/queue-state.js";
-import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
-import { OpenTransactions } from "../transactions/participant/open-transactions.js";
-import { ChunkDirectory, chunkOf } from "./chunk-directory.js";
-import { type ChunkStep, decodeStep, type EndStep } from "./pass-steps.js";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import type { Frame } from "../../../base/records/frame.ts";
+import { frameBytes } from "../../../base/records/frame-codec.ts";
+import type { ModuleState, ModuleStates } from "../partition/partition-module.ts";
+import { QueueState } from "../queues/state/queue-state.ts";
+import { AbortedOffsets } from "../transactions/participant/aborted-offsets.ts";
+import { OpenTransactions } from "../transactions/participant/open-transactions.ts";
+import { ChunkDirectory, chunkOf } from "./chunk-directory.ts";
+import { type ChunkStep, decodeStep, type EndStep } from "./pass-steps.ts";
 
 /** The maximum length of the lists in the state. Neighbours are merged beyond it. */
 const LIST_LENGTH_MAX = 64;

@@ -6,10 +6,10 @@
  * fields in the order of `encodeStep`.
  */
 
-import { ByteReader, ByteWriter } from "../formats/bytes.js";
-import { corruptEntry } from "../formats/corrupt-entry.js";
-import { checkVersion } from "../formats/job-index.js";
-import { type ChunkSummary, readSummary, writeSummary } from "./chunk-directory.js";
+import { ByteReader, ByteWriter } from "../formats/bytes.ts";
+import { corruptEntry } from "../formats/corrupt-entry.ts";
+import { checkVersion } from "../formats/job-index.ts";
+import { type ChunkSummary, readSummary, writeSummary } from "./chunk-directory.ts";
 
 /** Replaces the records of a range of offsets with the remaining ones. */
 export interface ChunkStep {

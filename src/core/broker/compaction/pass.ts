@@ -1,20 +1,20 @@
-import { limits } from "../../../base/limits.js";
-import type { Moment, Random } from "../../../base/ports.js";
-import type { RecordCodec } from "../formats/record-codec.js";
-import type { PartitionState } from "../partition/partition-state.js";
-import { QueueState } from "../queues/state/queue-state.js";
-import { OpenTransactions } from "../transactions/participant/open-transactions.js";
-import { type Chunk, ChunkDirectory } from "./chunk-directory.js";
-import { CHUNK_BYTES, ChunkWriter, type FragmentSource } from "./chunk-writer.js";
-import { endOfFragment, type Fragment, isCompressedFragment } from "./fragments.js";
-import { HASH_WORDS, KeyHash, type KeySecret, newKeySecret } from "./key-hash.js";
-import { KeyMap } from "./key-map.js";
-import type { MovedKeys } from "./moved-keys.js";
-import type { PassLog } from "./pass-log.js";
-import { PassState } from "./pass-state.js";
-import { ReplacedRecords } from "./replaced-records.js";
-import { RecordType, ScannedRecords, SLICE_RECORDS } from "./scanned-records.js";
-import { Fate, splitFragment } from "./split-fragment.js";
+import { limits } from "../../../base/limits.ts";
+import type { Moment, Random } from "../../../base/ports.ts";
+import type { RecordCodec } from "../formats/record-codec.ts";
+import type { PartitionState } from "../partition/partition-state.ts";
+import { QueueState } from "../queues/state/queue-state.ts";
+import { OpenTransactions } from "../transactions/participant/open-transactions.ts";
+import { type Chunk, ChunkDirectory } from "./chunk-directory.ts";
+import { CHUNK_BYTES, ChunkWriter, type FragmentSource } from "./chunk-writer.ts";
+import { endOfFragment, type Fragment, isCompressedFragment } from "./fragments.ts";
+import { HASH_WORDS, KeyHash, type KeySecret, newKeySecret } from "./key-hash.ts";
+import { KeyMap } from "./key-map.ts";
+import type { MovedKeys } from "./moved-keys.ts";
+import type { PassLog } from "./pass-log.ts";
+import { PassState } from "./pass-state.ts";
+import { ReplacedRecords } from "./replaced-records.ts";
+import { RecordType, ScannedRecords, SLICE_RECORDS } from "./scanned-records.ts";
+import { Fate, splitFragment } from "./split-fragment.ts";
 
 export interface PassOptions {
   readonly log: PassLog;

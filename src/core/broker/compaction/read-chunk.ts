@@ -1,11 +1,11 @@
-import { logIndex } from "../../../base/ids.js";
-import { Compression } from "../../../base/records/record-batch.js";
-import { EntryKind, type Replica } from "../../replica/replica-ports.js";
-import { corruptEntry } from "../formats/corrupt-entry.js";
-import type { RecordCodec } from "../formats/record-codec.js";
-import type { Chunk, ChunkDirectory } from "./chunk-directory.js";
-import { decodeFragments, type Fragment } from "./fragments.js";
-import { type ChunkStep, decodeStep } from "./pass-steps.js";
+import { logIndex } from "../../../base/ids.ts";
+import { Compression } from "../../../base/records/record-batch.ts";
+import { EntryKind, type Replica } from "../../replica/replica-ports.ts";
+import { corruptEntry } from "../formats/corrupt-entry.ts";
+import type { RecordCodec } from "../formats/record-codec.ts";
+import type { Chunk, ChunkDirectory } from "./chunk-directory.ts";
+import { decodeFragments, type Fragment } from "./fragments.ts";
+import { type ChunkStep, decodeStep } from "./pass-steps.ts";
 
 export type ChunkLog = Pick<Replica["log"], "read" | "logStart">;
 

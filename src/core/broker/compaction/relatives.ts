@@ -1,15 +1,15 @@
-import { QuireError } from "../../../base/errors.js";
-import { topicNotFound } from "../../../base/refusals.js";
-import { hasRetention } from "../../../base/topics/cleanup.js";
-import { ancestorsOf, descendantsOf, type Growth } from "../../../base/topics/growth.js";
-import type { ClusterView, TopicInfo } from "../../cluster/view.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { CopyTarget } from "../copies/copies-port.js";
-import { findState } from "../partition/partition-state.js";
-import type { ServedPartitions } from "../partition/served-partitions.js";
-import { type Descendant, MovedKeys } from "./moved-keys.js";
-import { ALL_PASSED, type Passing, PassState } from "./pass-state.js";
-import { type KeyReading, readSuccessors, type SuccessorPage, type SuccessorQuery } from "./successors.js";
+import { QuireError } from "../../../base/errors.ts";
+import { topicNotFound } from "../../../base/refusals.ts";
+import { hasRetention } from "../../../base/topics/cleanup.ts";
+import { ancestorsOf, descendantsOf, type Growth } from "../../../base/topics/growth.ts";
+import type { ClusterView, TopicInfo } from "../../cluster/view.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { CopyTarget } from "../copies/copies-port.ts";
+import { findState } from "../partition/partition-state.ts";
+import type { ServedPartitions } from "../partition/served-partitions.ts";
+import { type Descendant, MovedKeys } from "./moved-keys.ts";
+import { ALL_PASSED, type Passing, PassState } from "./pass-state.ts";
+import { type KeyReading, readSuccessors, type SuccessorPage, type SuccessorQuery } from "./successors.ts";
 
 export interface ProgressRequest extends CopyTarget {
   readonly asker: number;

@@ -1,10 +1,10 @@
-import { logIndex, offset, term } from "../../../base/ids.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { SegmentInfo } from "../../storage/log.js";
-import { findState } from "../partition/partition-state.js";
-import { wholeLogOf } from "../tiers/state/whole-log.js";
-import { ChunkDirectory } from "./chunk-directory.js";
-import { PassState } from "./pass-state.js";
+import { logIndex, offset, term } from "../../../base/ids.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { SegmentInfo } from "../../storage/log.ts";
+import { findState } from "../partition/partition-state.ts";
+import { wholeLogOf } from "../tiers/state/whole-log.ts";
+import { ChunkDirectory } from "./chunk-directory.ts";
+import { PassState } from "./pass-state.ts";
 
 /** The position of a chunk as a segment. Its expiry drops no entries by itself. */
 const NO_ENTRY = { index: logIndex(0), term: term(0) };

@@ -1,10 +1,10 @@
-import { QuireError } from "../../../base/errors.js";
-import { MIB } from "../../../base/limits.js";
-import { Compression } from "../../../base/records/record-batch.js";
-import { decodeJobIndex } from "../formats/job-index.js";
-import type { RecordCodec, RecordCursor } from "../formats/record-codec.js";
-import type { Fragment } from "./fragments.js";
-import { HASH_WORDS, type KeyHash } from "./key-hash.js";
+import { QuireError } from "../../../base/errors.ts";
+import { MIB } from "../../../base/limits.ts";
+import { Compression } from "../../../base/records/record-batch.ts";
+import { decodeJobIndex } from "../formats/job-index.ts";
+import type { RecordCodec, RecordCursor } from "../formats/record-codec.ts";
+import type { Fragment } from "./fragments.ts";
+import { HASH_WORDS, type KeyHash } from "./key-hash.ts";
 
 /** A `duplicate` has a key and a value, and queue groups skip it because of its job id. */
 export const RecordType = { keyless: 0, value: 1, tombstone: 2, duplicate: 3 } as const;

@@ -1,9 +1,9 @@
-import { KIB } from "../../../base/limits.js";
-import { Compression } from "../../../base/records/record-batch.js";
-import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../formats/job-index.js";
-import { timestampAfter } from "../formats/record-times.js";
-import type { Fragment } from "./fragments.js";
-import type { ScannedRecords } from "./scanned-records.js";
+import { KIB } from "../../../base/limits.ts";
+import { Compression } from "../../../base/records/record-batch.ts";
+import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../formats/job-index.ts";
+import { timestampAfter } from "../formats/record-times.ts";
+import type { Fragment } from "./fragments.ts";
+import type { ScannedRecords } from "./scanned-records.ts";
 
 /** What a pass does with a record. `hide` removes it for consumers, and keeps it for queue groups. */
 export const Fate = { remove: 0, keep: 1, hide: 2 } as const;

@@ -1,17 +1,17 @@
 /** The keys of a descendant, by which a pass of its ancestor removes the records that they have replaced. */
 
-import { limits } from "../../../base/limits.js";
-import type { Growth } from "../../../base/topics/growth.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { RecordCodec } from "../formats/record-codec.js";
-import { findState } from "../partition/partition-state.js";
-import { historyOf } from "../tiers/state/history-of.js";
-import { ChunkDirectory } from "./chunk-directory.js";
-import { endOfFragment, type Fragment } from "./fragments.js";
-import { HASH_WORDS, KeyHash, type KeySecret } from "./key-hash.js";
-import { PassState } from "./pass-state.js";
-import { readChunk } from "./read-chunk.js";
-import { RecordType, ScannedRecords } from "./scanned-records.js";
+import { limits } from "../../../base/limits.ts";
+import type { Growth } from "../../../base/topics/growth.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { RecordCodec } from "../formats/record-codec.ts";
+import { findState } from "../partition/partition-state.ts";
+import { historyOf } from "../tiers/state/history-of.ts";
+import { ChunkDirectory } from "./chunk-directory.ts";
+import { endOfFragment, type Fragment } from "./fragments.ts";
+import { HASH_WORDS, KeyHash, type KeySecret } from "./key-hash.ts";
+import { PassState } from "./pass-state.ts";
+import { readChunk } from "./read-chunk.ts";
+import { RecordType, ScannedRecords } from "./scanned-records.ts";
 
 export interface SuccessorQuery {
   readonly from: number;

@@ -1,10 +1,10 @@
-import { QuireError } from "../../../base/errors.js";
-import { features } from "../../../base/feature-level.js";
-import { requireFeature } from "../../../base/refusals.js";
-import type { ClusterView } from "../../cluster/view.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { ServedPartitions } from "../partition/served-partitions.js";
-import type { CopyTarget } from "./copies-port.js";
+import { QuireError } from "../../../base/errors.ts";
+import { features } from "../../../base/feature-level.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import type { ClusterView } from "../../cluster/view.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { ServedPartitions } from "../partition/served-partitions.ts";
+import type { CopyTarget } from "./copies-port.ts";
 
 /**
  * Returns the replica for a request of a copy.

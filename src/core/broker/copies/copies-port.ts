@@ -2,8 +2,8 @@
  * The requests that copy partitions with their offsets. copy.proto describes the fields, which have the same names
  * here.
  */
-import type { CopiedBatch, QueuePosition } from "../../../base/records/copied-batch.js";
-import type { TopicPartition } from "../../cluster/view.js";
+import type { CopiedBatch, QueuePosition } from "../../../base/records/copied-batch.ts";
+import type { TopicPartition } from "../../cluster/view.ts";
 
 export interface CopyTarget extends TopicPartition {
   /** Empty for whichever topic has the name. */

@@ -6,34 +6,34 @@
  * retention counts from the time of the copy.
  */
 
-import { crc32 } from "../../../base/algorithms/crc32.js";
-import { QuireError } from "../../../base/errors.js";
-import { features } from "../../../base/feature-level.js";
-import { offset } from "../../../base/ids.js";
-import { limits, queueLimits } from "../../../base/limits.js";
-import { storesDemotions } from "../../../base/queues/fine-priority.js";
-import { checkCopiedLink } from "../../../base/queues/flow-link.js";
-import { QUEUE_NUMBERS } from "../../../base/queues/queue-setting-rows.js";
-import { batchEnd, type CopiedBatch } from "../../../base/records/copied-batch.js";
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import { BodyFormat } from "../../../base/records/frame.js";
-import type { RecordBatchHeader, RecordIndex } from "../../../base/records/record-batch.js";
-import { requireFeature } from "../../../base/refusals.js";
-import { ancestorsOf } from "../../../base/topics/growth.js";
-import type { ClusterView, TopicPartition } from "../../cluster/view.js";
-import type { Proposal, Replica } from "../../replica/replica-ports.js";
-import { usesJobFeatures } from "../formats/copied-jobs.js";
-import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../formats/job-index.js";
-import { encodeTrimEntry } from "../formats/trim-entry.js";
-import { findState } from "../partition/partition-state.js";
-import { NAMESAKES_MAX } from "../queues/ids/current-job.js";
-import { UNIQUE_UNTIL_MS_MAX } from "../queues/state/job-ids.js";
-import { QueueState } from "../queues/state/queue-state.js";
-import { earliestOffset } from "../readable-range.js";
-import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
-import { checkBatch } from "../write/check-batch.js";
-import type { CopyWrite } from "./copies-port.js";
-import { COPIED_EPOCH } from "./state/copy-state.js";
+import { crc32 } from "../../../base/algorithms/crc32.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { features } from "../../../base/feature-level.ts";
+import { offset } from "../../../base/ids.ts";
+import { limits, queueLimits } from "../../../base/limits.ts";
+import { storesDemotions } from "../../../base/queues/fine-priority.ts";
+import { checkCopiedLink } from "../../../base/queues/flow-link.ts";
+import { QUEUE_NUMBERS } from "../../../base/queues/queue-setting-rows.ts";
+import { batchEnd, type CopiedBatch } from "../../../base/records/copied-batch.ts";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import { BodyFormat } from "../../../base/records/frame.ts";
+import type { RecordBatchHeader, RecordIndex } from "../../../base/records/record-batch.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import { ancestorsOf } from "../../../base/topics/growth.ts";
+import type { ClusterView, TopicPartition } from "../../cluster/view.ts";
+import type { Proposal, Replica } from "../../replica/replica-ports.ts";
+import { usesJobFeatures } from "../formats/copied-jobs.ts";
+import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../formats/job-index.ts";
+import { encodeTrimEntry } from "../formats/trim-entry.ts";
+import { findState } from "../partition/partition-state.ts";
+import { NAMESAKES_MAX } from "../queues/ids/current-job.ts";
+import { UNIQUE_UNTIL_MS_MAX } from "../queues/state/job-ids.ts";
+import { QueueState } from "../queues/state/queue-state.ts";
+import { earliestOffset } from "../readable-range.ts";
+import { AbortedOffsets } from "../transactions/participant/aborted-offsets.ts";
+import { checkBatch } from "../write/check-batch.ts";
+import type { CopyWrite } from "./copies-port.ts";
+import { COPIED_EPOCH } from "./state/copy-state.ts";
 
 interface Admission {
   readonly batchBytesMax: number;

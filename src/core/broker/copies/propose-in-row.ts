@@ -1,9 +1,9 @@
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import type { Clock } from "../../../base/ports.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
-import type { Committed, Proposal, Replica } from "../../replica/replica-ports.js";
-import type { TrafficCounters } from "../partition/partition-traffic.js";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports.ts";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
+import type { Committed, Proposal, Replica } from "../../replica/replica-ports.ts";
+import type { TrafficCounters } from "../partition/partition-traffic.ts";
 
 /** The number of entries that followers get in one message. Heartbeats and other requests run between two slices. */
 const SLICE_ENTRIES = 128;

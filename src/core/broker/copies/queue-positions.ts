@@ -1,15 +1,15 @@
 /** The positions, finished jobs and held dead letters of queue groups in a copy. */
 
-import { QuireError } from "../../../base/errors.js";
-import type { QueuePosition } from "../../../base/records/copied-batch.js";
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import type { QueueGroupInfo } from "../../cluster/queue-info.js";
-import type { Proposal, Replica } from "../../replica/replica-ports.js";
-import { findState } from "../partition/partition-state.js";
-import { QueueState } from "../queues/state/queue-state.js";
-import { DEAD_REASONS, encodeSteps, type QueueStep } from "../queues/state/queue-steps.js";
-import { readableOffset } from "../readable-range.js";
-import type { CopyRead } from "./copies-port.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { QueuePosition } from "../../../base/records/copied-batch.ts";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import type { QueueGroupInfo } from "../../cluster/queue-info.ts";
+import type { Proposal, Replica } from "../../replica/replica-ports.ts";
+import { findState } from "../partition/partition-state.ts";
+import { QueueState } from "../queues/state/queue-state.ts";
+import { DEAD_REASONS, encodeSteps, type QueueStep } from "../queues/state/queue-steps.ts";
+import { readableOffset } from "../readable-range.ts";
+import type { CopyRead } from "./copies-port.ts";
 
 /** Returns the first unfinished offset of each group that has begun in the partition. */
 export function queuePositionsOf(replica: Replica, groups: readonly QueueGroupInfo[]): QueuePosition[] {

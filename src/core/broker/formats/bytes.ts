@@ -2,7 +2,7 @@
  * Writes and reads the binary formats of queue groups: unsigned LEB128 numbers up to 2^53, little-endian 32-bit hashes,
  * and bytes after their length.
  */
-import { corruptEntry } from "./corrupt-entry.js";
+import { corruptEntry } from "./corrupt-entry.ts";
 
 const NUMBER_BYTES_MAX = 8;
 const SCALE_MAX = 128 ** (NUMBER_BYTES_MAX - 1);

@@ -2,10 +2,10 @@
  * What backups and mirrors must know about the record index of a batch. They cannot leave it to the target, because an
  * older broker misreads newer fields.
  */
-import { QuireError } from "../../../base/errors.js";
-import { type RenameTopic, renamedLink } from "../../../base/queues/flow-link.js";
-import type { CopiedBatch } from "../../../base/records/copied-batch.js";
-import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "./job-index.js";
+import { QuireError } from "../../../base/errors.ts";
+import { type RenameTopic, renamedLink } from "../../../base/queues/flow-link.ts";
+import type { CopiedBatch } from "../../../base/records/copied-batch.ts";
+import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "./job-index.ts";
 
 /** Whether the job needs `features.jobFeatures`. */
 export const usesJobFeatures = ({ idMode, retries, flow }: IndexedJob): boolean => Boolean(idMode || retries || flow);

@@ -2,7 +2,7 @@
  * Checks of the content of log entries. Checksums find damage by a disk or a network, but a faulty broker can send any
  * content. The error stops only the replica, whereas a broken invariant would stop the broker, again at every start.
  */
-import { QuireError } from "../../../base/errors.js";
+import { QuireError } from "../../../base/errors.ts";
 
 export const corruptEntry = (problem: string, cause?: unknown): QuireError =>
   new QuireError("LOG_CORRUPT", `a log entry cannot be read: ${problem}`, { cause });

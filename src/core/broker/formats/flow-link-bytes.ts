@@ -3,8 +3,8 @@
  * parent or 0, and the children after their number. A child's topic is empty if the child before it has the same. All
  * texts are ASCII.
  */
-import type { FlowLink, FlowRelative } from "../../../base/queues/flow-link.js";
-import type { ByteReader, ByteWriter } from "./bytes.js";
+import type { FlowLink, FlowRelative } from "../../../base/queues/flow-link.ts";
+import type { ByteReader, ByteWriter } from "./bytes.ts";
 
 export function writeLink(writer: ByteWriter, { flowId, node, group, parent, children }: FlowLink): void {
   writer.latin1(flowId);

@@ -2,9 +2,9 @@
  * The record index of the batch that commits a half message: the byte 3, then the transaction id. From feature level 9
  * on.
  */
-import { crc32 } from "../../../base/algorithms/crc32.js";
-import type { Frame } from "../../../base/records/frame.js";
-import type { RecordIndex } from "../../../base/records/record-batch.js";
+import { crc32 } from "../../../base/algorithms/crc32.ts";
+import type { Frame } from "../../../base/records/frame.ts";
+import type { RecordIndex } from "../../../base/records/record-batch.ts";
 
 const HALF = 3;
 

@@ -2,10 +2,10 @@
  * The expiry times in a record index, in the form in which MQTT's feeds get them: pairs of a position and a time
  * (`bytes.ts`).
  */
-import type { Frame } from "../../../base/records/frame.js";
-import { ByteReader, ByteWriter } from "./bytes.js";
-import { decodeJobIndex } from "./job-index.js";
-import { jobIndexOf } from "./merged-index.js";
+import type { Frame } from "../../../base/records/frame.ts";
+import { ByteReader, ByteWriter } from "./bytes.ts";
+import { decodeJobIndex } from "./job-index.ts";
+import { jobIndexOf } from "./merged-index.ts";
 
 /** Returns undefined if no job of the frame expires. */
 export function encodeExpiries(frame: Frame): Buffer | undefined {

@@ -7,13 +7,13 @@
  * `merged-index.ts` and `half-index.ts` take the numbers 2 to 4.
  */
 
-import { QuireError } from "../../../base/errors.js";
-import { DEMOTION_MAX } from "../../../base/queues/fine-priority.js";
-import type { FlowLink } from "../../../base/queues/flow-link.js";
-import { IdMode } from "../../../base/queues/job-options.js";
-import { ByteReader, ByteWriter } from "./bytes.js";
-import { corruptEntry } from "./corrupt-entry.js";
-import { readLink, writeLink } from "./flow-link-bytes.js";
+import { QuireError } from "../../../base/errors.ts";
+import { DEMOTION_MAX } from "../../../base/queues/fine-priority.ts";
+import type { FlowLink } from "../../../base/queues/flow-link.ts";
+import { IdMode } from "../../../base/queues/job-options.ts";
+import { ByteReader, ByteWriter } from "./bytes.ts";
+import { corruptEntry } from "./corrupt-entry.ts";
+import { readLink, writeLink } from "./flow-link-bytes.ts";
 
 /** 0 and the empty text mean that a field is not set. */
 export interface IndexedJob {

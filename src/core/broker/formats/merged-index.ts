@@ -7,12 +7,12 @@
  * of an index of jobs for the whole batch (uint32) and that index then precede the parts.
  */
 
-import { crc32 } from "../../../base/algorithms/crc32.js";
-import { readInt64, writeInt64 } from "../../../base/algorithms/int64.js";
-import type { Frame } from "../../../base/records/frame.js";
-import type { RecordBatchHeader, RecordIndex } from "../../../base/records/record-batch.js";
-import { corruptEntry } from "./corrupt-entry.js";
-import { commitsHalfMessage } from "./half-index.js";
+import { crc32 } from "../../../base/algorithms/crc32.ts";
+import { readInt64, writeInt64 } from "../../../base/algorithms/int64.ts";
+import type { Frame } from "../../../base/records/frame.ts";
+import type { RecordBatchHeader, RecordIndex } from "../../../base/records/record-batch.ts";
+import { corruptEntry } from "./corrupt-entry.ts";
+import { commitsHalfMessage } from "./half-index.ts";
 
 export type BatchPart = Pick<RecordBatchHeader, "producerId" | "producerEpoch" | "baseSequence" | "recordCount">;
 

@@ -1,4 +1,4 @@
-import type { ByteReader, ByteWriter } from "./bytes.js";
+import type { ByteReader, ByteWriter } from "./bytes.ts";
 
 /** The number of offsets that one block covers. The end of a run still fits into 16 bits. */
 const SPAN = 32_768;

@@ -1,5 +1,5 @@
-import type { KafkaCompression } from "../../../base/records/kafka-batch.js";
-import type { RecordBatchHeader } from "../../../base/records/record-batch.js";
+import type { KafkaCompression } from "../../../base/records/kafka-batch.ts";
+import type { RecordBatchHeader } from "../../../base/records/record-batch.ts";
 
 /** The compressions of both formats. */
 export type CodecName = keyof typeof KafkaCompression;

@@ -1,10 +1,10 @@
-import { Slots } from "../../../base/algorithms/slots.js";
-import { QuireError } from "../../../base/errors.js";
-import { limits, MIB } from "../../../base/limits.js";
-import type { Clock } from "../../../base/ports.js";
-import { Compression } from "../../../base/records/record-batch.js";
-import type { Fragment } from "../compaction/fragments.js";
-import type { RecordCodec, RecordCursor } from "./record-codec.js";
+import { Slots } from "../../../base/algorithms/slots.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { limits, MIB } from "../../../base/limits.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { Compression } from "../../../base/records/record-batch.ts";
+import type { Fragment } from "../compaction/fragments.ts";
+import type { RecordCodec, RecordCursor } from "./record-codec.ts";
 
 /** Each unpacked batch may take twice `limits.uncompressedBytes`. */
 const UNPACKING_MAX = 2;

@@ -1,6 +1,6 @@
 /** The entries of participants and coordinators have the same format: a version byte, and a list of steps as JSON. */
-import { readEntrySteps } from "./corrupt-entry.js";
-import { checkVersion } from "./job-index.js";
+import { readEntrySteps } from "./corrupt-entry.ts";
+import { checkVersion } from "./job-index.ts";
 
 const VERSION = 1;
 

@@ -1,6 +1,6 @@
-import { assertSafeInteger } from "../../../base/assert.js";
-import { type Offset, offset } from "../../../base/ids.js";
-import { corruptEntry, readEntryNumber } from "./corrupt-entry.js";
+import { assertSafeInteger } from "../../../base/assert.ts";
+import { type Offset, offset } from "../../../base/ids.ts";
+import { corruptEntry, readEntryNumber } from "./corrupt-entry.ts";
 
 /** Encodes the body of a `trim` entry: the first offset to keep, as a little-endian int64. */
 export function encodeTrimEntry(before: Offset): Buffer {

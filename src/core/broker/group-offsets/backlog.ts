@@ -1,5 +1,5 @@
 /** What a closer look at a group that falls behind has found. */
-import type { TopicPartition } from "../../cluster/view.js";
+import type { TopicPartition } from "../../cluster/view.ts";
 
 /** The records that a group has not processed in one partition. */
 export interface PartitionBacklog extends TopicPartition {

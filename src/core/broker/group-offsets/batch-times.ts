@@ -1,11 +1,11 @@
-import { QuireError } from "../../../base/errors.js";
-import type { Offset } from "../../../base/ids.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import { type Chunk, ChunkDirectory } from "../compaction/chunk-directory.js";
-import { type Fragment, fragmentOfFrame } from "../compaction/fragments.js";
-import { findFragment } from "../compaction/read-chunk.js";
-import type { ModuleStates } from "../partition/partition-module.js";
-import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { Offset } from "../../../base/ids.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import { type Chunk, ChunkDirectory } from "../compaction/chunk-directory.ts";
+import { type Fragment, fragmentOfFrame } from "../compaction/fragments.ts";
+import { findFragment } from "../compaction/read-chunk.ts";
+import type { ModuleStates } from "../partition/partition-module.ts";
+import { AbortedOffsets } from "../transactions/participant/aborted-offsets.ts";
 
 /**
  * The maximum number of remembered times. Remembering them saves reads while the committed offsets of consumer groups

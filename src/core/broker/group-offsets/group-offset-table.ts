@@ -1,8 +1,8 @@
-import { assert, assertSafeInteger } from "../../../base/assert.js";
-import { type Offset, offset } from "../../../base/ids.js";
-import type { Frame } from "../../replica/replica-ports.js";
-import type { ModuleState } from "../partition/partition-module.js";
-import { decodeGroupOffsetsEntry, type GroupOffsetChange, type GroupOffsetsEntry } from "./group-offsets-entry.js";
+import { assert, assertSafeInteger } from "../../../base/assert.ts";
+import { type Offset, offset } from "../../../base/ids.ts";
+import type { Frame } from "../../replica/replica-ports.ts";
+import type { ModuleState } from "../partition/partition-module.ts";
+import { decodeGroupOffsetsEntry, type GroupOffsetChange, type GroupOffsetsEntry } from "./group-offsets-entry.ts";
 
 /** The state of one consumer group in a partition. */
 export interface GroupOffset {

@@ -1,17 +1,17 @@
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import type { Offset, Term } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import { EntryKind } from "../../replica/replica-ports.js";
-import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition/partition-module.js";
-import { StepWriter } from "../partition/step-writer.js";
-import { storedTimeOf } from "../tiers/state/stored-time.js";
-import { BatchTimes } from "./batch-times.js";
-import { type GroupOffsetDecision, GroupOffsetTable } from "./group-offset-table.js";
-import { encodeGroupOffsetsEntry, type GroupOffsetChange, groupOffsetChangeBytes } from "./group-offsets-entry.js";
-import { isDeletedGroup } from "./group-owners.js";
-import { RisingRate } from "./rising-rate.js";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { Offset, Term } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import { EntryKind } from "../../replica/replica-ports.ts";
+import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition/partition-module.ts";
+import { StepWriter } from "../partition/step-writer.ts";
+import { storedTimeOf } from "../tiers/state/stored-time.ts";
+import { BatchTimes } from "./batch-times.ts";
+import { type GroupOffsetDecision, GroupOffsetTable } from "./group-offset-table.ts";
+import { encodeGroupOffsetsEntry, type GroupOffsetChange, groupOffsetChangeBytes } from "./group-offsets-entry.ts";
+import { isDeletedGroup } from "./group-owners.ts";
+import { RisingRate } from "./rising-rate.ts";
 
 /** The effect of a written change, and the term of its entry. */
 export interface WrittenGroupOffset extends GroupOffsetDecision {

@@ -1,7 +1,7 @@
-import { assert, assertSafeInteger } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { type Offset, offset } from "../../../base/ids.js";
-import { corruptEntry, readEntryNumber } from "../formats/corrupt-entry.js";
+import { assert, assertSafeInteger } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { type Offset, offset } from "../../../base/ids.ts";
+import { corruptEntry, readEntryNumber } from "../formats/corrupt-entry.ts";
 
 /**
  * A change to the state of a consumer group in a partition. A change has no effect if the partition knows a newer

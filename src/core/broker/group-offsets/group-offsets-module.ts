@@ -1,7 +1,7 @@
-import { EntryKind } from "../../replica/replica-ports.js";
-import { housekeepingMs, type PartitionModule } from "../partition/partition-module.js";
-import { GroupOffsetTable } from "./group-offset-table.js";
-import { GroupOffsetWriter } from "./group-offset-writer.js";
+import { EntryKind } from "../../replica/replica-ports.ts";
+import { housekeepingMs, type PartitionModule } from "../partition/partition-module.ts";
+import { GroupOffsetTable } from "./group-offset-table.ts";
+import { GroupOffsetWriter } from "./group-offset-writer.ts";
 
 /**
  * The committed offsets of consumer groups. Each commit is written to the log of the partition to which its offset

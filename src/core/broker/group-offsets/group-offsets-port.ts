@@ -2,8 +2,8 @@
  * The interface with which the gRPC services commit and read the offsets of consumer groups, in partitions that this
  * broker leads.
  */
-import type { Offset, Term } from "../../../base/ids.js";
-import type { TopicPartition } from "../../cluster/view.js";
+import type { Offset, Term } from "../../../base/ids.ts";
+import type { TopicPartition } from "../../cluster/view.ts";
 
 export interface OffsetCommit extends TopicPartition {
   readonly group: string;

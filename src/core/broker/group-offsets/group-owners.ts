@@ -1,8 +1,8 @@
-import { QuireError } from "../../../base/errors.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { GroupInfo, GroupsView } from "../../cluster/group-info.js";
-import type { TopicPartition } from "../../cluster/view.js";
-import type { Deadlines, Expiring } from "../partition/deadlines.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { GroupInfo, GroupsView } from "../../cluster/group-info.ts";
+import type { TopicPartition } from "../../cluster/view.ts";
+import type { Deadlines, Expiring } from "../partition/deadlines.ts";
 
 /** The part of a request that is compared with the owner of a partition. */
 export interface OwnerRequest extends TopicPartition {

@@ -1,19 +1,19 @@
-import { QuireError } from "../../../base/errors.js";
-import { type Offset, offset } from "../../../base/ids.js";
-import type { ClusterTime } from "../../../base/ports.js";
-import type { GroupsView } from "../../cluster/group-info.js";
-import type { TopicPartition } from "../../cluster/view.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
-import type { ModuleLeaderships } from "../partition/module-leaderships.js";
-import { abortedOffsets, countAbsent, earliestOffset, readableOffset } from "../readable-range.js";
-import { untilOffsetFree } from "../transactions/participant/until-offset-free.js";
-import type { BatchTime } from "./batch-times.js";
-import type { GroupOffset } from "./group-offset-table.js";
-import { GroupOffsetWriter, type WrittenGroupOffset } from "./group-offset-writer.js";
-import type { GroupOffsetChange } from "./group-offsets-entry.js";
-import type { CommittedOffset, CommittedOffsetQuery, GroupOffsets, OffsetCommit } from "./group-offsets-port.js";
-import { GroupOwners, isDeletedGroup, staleGeneration } from "./group-owners.js";
+import { QuireError } from "../../../base/errors.ts";
+import { type Offset, offset } from "../../../base/ids.ts";
+import type { ClusterTime } from "../../../base/ports.ts";
+import type { GroupsView } from "../../cluster/group-info.ts";
+import type { TopicPartition } from "../../cluster/view.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import { type ConfirmOptions, confirm } from "../partition/confirm-read.ts";
+import type { ModuleLeaderships } from "../partition/module-leaderships.ts";
+import { abortedOffsets, countAbsent, earliestOffset, readableOffset } from "../readable-range.ts";
+import { untilOffsetFree } from "../transactions/participant/until-offset-free.ts";
+import type { BatchTime } from "./batch-times.ts";
+import type { GroupOffset } from "./group-offset-table.ts";
+import { GroupOffsetWriter, type WrittenGroupOffset } from "./group-offset-writer.ts";
+import type { GroupOffsetChange } from "./group-offsets-entry.ts";
+import type { CommittedOffset, CommittedOffsetQuery, GroupOffsets, OffsetCommit } from "./group-offsets-port.ts";
+import { GroupOwners, isDeletedGroup, staleGeneration } from "./group-owners.ts";
 
 export interface GroupOffsetsOptions extends ConfirmOptions {
   readonly time: ClusterTime;

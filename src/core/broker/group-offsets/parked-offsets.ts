@@ -1,16 +1,16 @@
 /** The places of consumer groups in a parked partition: how they enter its row, and how the row answers for them. */
-import { type Offset, offset } from "../../../base/ids.js";
-import type { ClusterTime } from "../../../base/ports.js";
-import type { GroupsView } from "../../cluster/group-info.js";
-import { standsIn } from "../../cluster/shown-leader.js";
-import type { ClusterView } from "../../cluster/view.js";
-import type { ParkedRows, Replica } from "../../replica/replica-ports.js";
-import type { ModuleLeaderships } from "../partition/module-leaderships.js";
-import { type ParkedLag, summaryOf } from "../partition/parked-summary.js";
-import { countAbsent, earliestOffset, readableOffset } from "../readable-range.js";
-import { GroupOffsetWriter } from "./group-offset-writer.js";
-import type { CommittedOffset, ShownOffsetQuery } from "./group-offsets-port.js";
-import { isDeletedGroup } from "./group-owners.js";
+import { type Offset, offset } from "../../../base/ids.ts";
+import type { ClusterTime } from "../../../base/ports.ts";
+import type { GroupsView } from "../../cluster/group-info.ts";
+import { standsIn } from "../../cluster/shown-leader.ts";
+import type { ClusterView } from "../../cluster/view.ts";
+import type { ParkedRows, Replica } from "../../replica/replica-ports.ts";
+import type { ModuleLeaderships } from "../partition/module-leaderships.ts";
+import { type ParkedLag, summaryOf } from "../partition/parked-summary.ts";
+import { countAbsent, earliestOffset, readableOffset } from "../readable-range.ts";
+import { GroupOffsetWriter } from "./group-offset-writer.ts";
+import type { CommittedOffset, ShownOffsetQuery } from "./group-offsets-port.ts";
+import { isDeletedGroup } from "./group-owners.ts";
 
 /** Returns the places of all groups in a partition that is about to be parked. @throws the error of a read */
 export async function parkedLagsOf(

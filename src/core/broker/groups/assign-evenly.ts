@@ -1,7 +1,7 @@
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { Sliced } from "../../../base/scheduler/sliced.js";
-import type { AssignmentInput, TargetAssignment } from "./assignment.js";
-import { type ClassLoad, type MemberLoad, MemberLoads } from "./member-loads.js";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { Sliced } from "../../../base/scheduler/sliced.ts";
+import type { AssignmentInput, TargetAssignment } from "./assignment.ts";
+import { type ClassLoad, type MemberLoad, MemberLoads } from "./member-loads.ts";
 
 export interface EvenlyOptions {
   /**

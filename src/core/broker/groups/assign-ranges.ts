@@ -1,5 +1,5 @@
-import type { Sliced } from "../../../base/scheduler/sliced.js";
-import type { AssignmentInput, TargetAssignment } from "./assignment.js";
+import type { Sliced } from "../../../base/scheduler/sliced.ts";
+import type { AssignmentInput, TargetAssignment } from "./assignment.ts";
 
 /**
  * The maximum number of sorted member lists that are kept for further topics with the same subscribers. Without a

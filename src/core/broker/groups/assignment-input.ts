@@ -1,10 +1,10 @@
-import { placeOf } from "../../../base/algorithms/sorted-names.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { Sliced } from "../../../base/scheduler/sliced.js";
-import { subscriptionMatcher } from "../../../base/topics/companion-topic.js";
-import type { GroupMemberInfo, GroupSubscription } from "../../cluster/group-info.js";
-import type { TopicInfo } from "../../cluster/view.js";
-import type { AssignmentInput, MemberClass } from "./assignment.js";
+import { placeOf } from "../../../base/algorithms/sorted-names.ts";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { Sliced } from "../../../base/scheduler/sliced.ts";
+import { subscriptionMatcher } from "../../../base/topics/companion-topic.ts";
+import type { GroupMemberInfo, GroupSubscription } from "../../cluster/group-info.ts";
+import type { TopicInfo } from "../../cluster/view.ts";
+import type { AssignmentInput, MemberClass } from "./assignment.ts";
 
 const CHARACTERS_PER_SLICE = 200_000;
 

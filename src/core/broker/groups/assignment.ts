@@ -1,9 +1,9 @@
-import { unreachable } from "../../../base/assert.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { Sliced } from "../../../base/scheduler/sliced.js";
-import type { AssignmentStrategy } from "../../cluster/group-info.js";
-import { assignEvenly } from "./assign-evenly.js";
-import { assignRanges } from "./assign-ranges.js";
+import { unreachable } from "../../../base/assert.ts";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { Sliced } from "../../../base/scheduler/sliced.ts";
+import type { AssignmentStrategy } from "../../cluster/group-info.ts";
+import { assignEvenly } from "./assign-evenly.ts";
+import { assignRanges } from "./assign-ranges.ts";
 
 /** Members with the same subscription. */
 export interface MemberClass {

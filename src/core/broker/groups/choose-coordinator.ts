@@ -1,9 +1,9 @@
-import { murmur2 } from "../../../base/algorithms/murmur2.js";
-import { features, supports } from "../../../base/feature-level.js";
-import type { NodeId } from "../../../base/ids.js";
-import type { GroupInfo } from "../../cluster/group-info.js";
-import { type HealthView, isAvoided, isFit } from "../../cluster/is-avoided.js";
-import type { BrokerInfo, ClusterView } from "../../cluster/view.js";
+import { murmur2 } from "../../../base/algorithms/murmur2.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { GroupInfo } from "../../cluster/group-info.ts";
+import { type HealthView, isAvoided, isFit } from "../../cluster/is-avoided.ts";
+import type { BrokerInfo, ClusterView } from "../../cluster/view.ts";
 
 export type CoordinatorView = HealthView & Pick<ClusterView, "featureLevelOf">;
 

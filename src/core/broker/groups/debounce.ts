@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../../../base/ports.js";
+import type { Clock, Timer } from "../../../base/ports.ts";
 
 export interface DebounceOptions {
   readonly clock: Clock;

@@ -1,6 +1,6 @@
-import type { GroupInfo, GroupMemberInfo } from "../../cluster/group-info.js";
-import type { ClusterView } from "../../cluster/view.js";
-import { type CoordinatorView, mayCoordinate } from "./choose-coordinator.js";
+import type { GroupInfo, GroupMemberInfo } from "../../cluster/group-info.ts";
+import type { ClusterView } from "../../cluster/view.ts";
+import { type CoordinatorView, mayCoordinate } from "./choose-coordinator.ts";
 
 /**
  * Whether the view has a newer state of a group than `known`. If the group is missing from the view, either it was

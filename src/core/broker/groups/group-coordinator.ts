@@ -1,7 +1,7 @@
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { Clock, ClusterTime, Counter, Logger, Metrics, Timer } from "../../../base/ports.js";
-import { leaderUnknown, metadataNotRead } from "../../../base/refusals.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { Clock, ClusterTime, Counter, Logger, Metrics, Timer } from "../../../base/ports.ts";
+import { leaderUnknown, metadataNotRead } from "../../../base/refusals.ts";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
 import {
   type AssignmentStrategy,
   type GroupInfo,
@@ -9,16 +9,16 @@ import {
   type GroupsAdmin,
   type GroupsView,
   protocolRefusal,
-} from "../../cluster/group-info.js";
-import type { ClusterView, TopicInfo, ViewChange } from "../../cluster/view.js";
-import { subscribesTo } from "./assignment-input.js";
-import { chooseCoordinator, mayCoordinate } from "./choose-coordinator.js";
-import { notCoordinator } from "./group-errors.js";
-import type { MemberFilter } from "./group-filter.js";
-import { GroupRunner } from "./group-runner.js";
-import type { MemberStream } from "./member-session.js";
-import { SessionTimer } from "./session-timer.js";
-import type { FindReadable } from "./waiting-children.js";
+} from "../../cluster/group-info.ts";
+import type { ClusterView, TopicInfo, ViewChange } from "../../cluster/view.ts";
+import { subscribesTo } from "./assignment-input.ts";
+import { chooseCoordinator, mayCoordinate } from "./choose-coordinator.ts";
+import { notCoordinator } from "./group-errors.ts";
+import type { MemberFilter } from "./group-filter.ts";
+import { GroupRunner } from "./group-runner.ts";
+import type { MemberStream } from "./member-session.ts";
+import { SessionTimer } from "./session-timer.ts";
+import type { FindReadable } from "./waiting-children.ts";
 
 export interface CoordinatorOptions {
   readonly view: ClusterView;

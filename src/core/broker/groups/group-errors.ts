@@ -1,7 +1,7 @@
 /** The errors with which a broker refuses group members. */
-import { QuireError } from "../../../base/errors.js";
-import type { NodeId } from "../../../base/ids.js";
-import type { ClusterView } from "../../cluster/view.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { ClusterView } from "../../cluster/view.ts";
 
 /**
  * @param coordinator the group's coordinator; undefined if this broker no longer coordinates the group and knows no

@@ -1,7 +1,7 @@
-import { QuireError } from "../../../base/errors.js";
-import { describeFilter, type Filter, isSameFilter } from "../../../base/filters/filter.js";
-import { shortened } from "../../../base/shown.js";
-import type { GroupInfo } from "../../cluster/group-info.js";
+import { QuireError } from "../../../base/errors.ts";
+import { describeFilter, type Filter, isSameFilter } from "../../../base/filters/filter.ts";
+import { shortened } from "../../../base/shown.ts";
+import type { GroupInfo } from "../../cluster/group-info.ts";
 
 /**
  * The filter that a member names. Null if it asks for all records. Undefined if it says nothing, like the clients that

@@ -1,13 +1,13 @@
-import type { QuireError } from "../../../base/errors.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { Clock, Logger } from "../../../base/ports.js";
-import type { AssignmentStrategy, GroupInfo, GroupMemberInfo } from "../../cluster/group-info.js";
-import type { ClusterView } from "../../cluster/view.js";
-import type { TargetAssignment } from "./assignment.js";
-import { isSameMember, successorOf } from "./group-compare.js";
-import { fenced, replaced } from "./group-errors.js";
-import { filterRefusal, type MemberFilter } from "./group-filter.js";
-import { MemberSession, type MemberStream } from "./member-session.js";
+import type { QuireError } from "../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { Clock, Logger } from "../../../base/ports.ts";
+import type { AssignmentStrategy, GroupInfo, GroupMemberInfo } from "../../cluster/group-info.ts";
+import type { ClusterView } from "../../cluster/view.ts";
+import type { TargetAssignment } from "./assignment.ts";
+import { isSameMember, successorOf } from "./group-compare.ts";
+import { fenced, replaced } from "./group-errors.ts";
+import { filterRefusal, type MemberFilter } from "./group-filter.ts";
+import { MemberSession, type MemberStream } from "./member-session.ts";
 
 export interface GroupMembersOptions {
   readonly groupName: string;

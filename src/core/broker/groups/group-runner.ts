@@ -1,10 +1,10 @@
-import { type QuireError, toQuireError } from "../../../base/errors.js";
-import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
-import type { Clock, ClusterTime, Counter, Logger } from "../../../base/ports.js";
-import { Backoff } from "../../../base/retry.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
-import { runSliced } from "../../../base/scheduler/sliced.js";
-import { delay } from "../../../base/waiting.js";
+import { type QuireError, toQuireError } from "../../../base/errors.ts";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
+import type { Clock, ClusterTime, Counter, Logger } from "../../../base/ports.ts";
+import { Backoff } from "../../../base/retry.ts";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
+import { runSliced } from "../../../base/scheduler/sliced.ts";
+import { delay } from "../../../base/waiting.ts";
 import {
   type AssignmentStrategy,
   type GroupChange,
@@ -13,18 +13,18 @@ import {
   type GroupsAdmin,
   type GroupsView,
   protocolRefusal,
-} from "../../cluster/group-info.js";
-import type { ClusterView } from "../../cluster/view.js";
-import { assignWithout, type TargetAssignment } from "./assignment.js";
-import { assignmentInput } from "./assignment-input.js";
-import { Debounce } from "./debounce.js";
-import { isNewer, isOthers, successorOf } from "./group-compare.js";
-import { fenced, inconsistentStrategy, notCoordinator } from "./group-errors.js";
-import { filterRefusal } from "./group-filter.js";
-import { type EnteringMember, GroupMembers } from "./group-members.js";
-import type { MemberSession, MemberStream } from "./member-session.js";
-import { planChange } from "./plan-change.js";
-import { type FindReadable, WaitingChildren } from "./waiting-children.js";
+} from "../../cluster/group-info.ts";
+import type { ClusterView } from "../../cluster/view.ts";
+import { assignWithout, type TargetAssignment } from "./assignment.ts";
+import { assignmentInput } from "./assignment-input.ts";
+import { Debounce } from "./debounce.ts";
+import { isNewer, isOthers, successorOf } from "./group-compare.ts";
+import { fenced, inconsistentStrategy, notCoordinator } from "./group-errors.ts";
+import { filterRefusal } from "./group-filter.ts";
+import { type EnteringMember, GroupMembers } from "./group-members.ts";
+import type { MemberSession, MemberStream } from "./member-session.ts";
+import { planChange } from "./plan-change.ts";
+import { type FindReadable, WaitingChildren } from "./waiting-children.ts";
 
 export interface RunnerParts {
   readonly view: ClusterView;

@@ -1,6 +1,6 @@
-import { assert } from "../../../base/assert.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { MemberClass, TargetAssignment } from "./assignment.js";
+import { assert } from "../../../base/assert.ts";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { MemberClass, TargetAssignment } from "./assignment.ts";
 
 /** A member and its partitions, while an assignment is computed. */
 export interface MemberLoad {

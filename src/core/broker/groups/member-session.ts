@@ -1,7 +1,7 @@
-import type { QuireError } from "../../../base/errors.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { AssignmentStrategy } from "../../cluster/group-info.js";
-import type { TopicPartition } from "../../cluster/view.js";
+import type { QuireError } from "../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { AssignmentStrategy } from "../../cluster/group-info.ts";
+import type { TopicPartition } from "../../cluster/view.ts";
 
 /** A partition that a member owns, with the generation in which it was assigned. */
 export interface Owned extends TopicPartition {

@@ -1,7 +1,7 @@
-import { limits } from "../../../base/limits.js";
-import { subscriptionMatcher } from "../../../base/topics/companion-topic.js";
-import type { GroupInfo, GroupSubscription } from "../../cluster/group-info.js";
-import type { TopicInfo } from "../../cluster/view.js";
+import { limits } from "../../../base/limits.ts";
+import { subscriptionMatcher } from "../../../base/topics/companion-topic.ts";
+import type { GroupInfo, GroupSubscription } from "../../cluster/group-info.ts";
+import type { TopicInfo } from "../../cluster/view.ts";
 
 /** The topics for which a group needs start offsets. */
 export interface MissingStartOffsets {

@@ -1,8 +1,8 @@
-import { type Filter, isSameFilter } from "../../../base/filters/filter.js";
-import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import type { AssignmentStrategy, GroupChange, GroupInfo, GroupMemberInfo } from "../../cluster/group-info.js";
-import type { TargetAssignment } from "./assignment.js";
+import { type Filter, isSameFilter } from "../../../base/filters/filter.ts";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import type { AssignmentStrategy, GroupChange, GroupInfo, GroupMemberInfo } from "../../cluster/group-info.ts";
+import type { TargetAssignment } from "./assignment.ts";
 
 export interface PlanInput {
   readonly name: string;

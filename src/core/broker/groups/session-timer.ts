@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../../../base/ports.js";
+import type { Clock, Timer } from "../../../base/ports.ts";
 
 /** The minimum time between two checks. Sessions that end within this time share a check. */
 const CHECK_MS_MIN = 50;

@@ -1,9 +1,9 @@
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { Clock, Timer } from "../../../base/ports.js";
-import { ancestorsOf } from "../../../base/topics/growth.js";
-import type { GroupInfo } from "../../cluster/group-info.js";
-import type { ClusterView, TopicPartition } from "../../cluster/view.js";
-import type { AssignmentInput } from "./assignment.js";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { Clock, Timer } from "../../../base/ports.ts";
+import { ancestorsOf } from "../../../base/topics/growth.ts";
+import type { GroupInfo } from "../../cluster/group-info.ts";
+import type { ClusterView, TopicPartition } from "../../cluster/view.ts";
+import type { AssignmentInput } from "./assignment.ts";
 
 /** A partition that a growth has added. */
 export interface Child extends TopicPartition {

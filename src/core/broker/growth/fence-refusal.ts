@@ -1,9 +1,9 @@
-import { QuireError } from "../../../base/errors.js";
-import type { TopicPartition } from "../../cluster/view.js";
-import { findState } from "../partition/partition-state.js";
-import type { ServedPartition } from "../partition/served-partitions.js";
-import { FenceState } from "./fence-state.js";
-import { type FenceOptions, FenceWriter } from "./fence-writer.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { TopicPartition } from "../../cluster/view.ts";
+import { findState } from "../partition/partition-state.ts";
+import type { ServedPartition } from "../partition/served-partitions.ts";
+import { FenceState } from "./fence-state.ts";
+import { type FenceOptions, FenceWriter } from "./fence-writer.ts";
 
 /**
  * Returns PARTITIONS_ADDED if a new batch with this divisor may have keys that have moved. The leader must be serving,

@@ -1,7 +1,7 @@
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import type { Frame } from "../../../base/records/frame.js";
-import { ByteReader, ByteWriter } from "../formats/bytes.js";
-import type { ModuleState, PartitionModule } from "../partition/partition-module.js";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import type { Frame } from "../../../base/records/frame.ts";
+import { ByteReader, ByteWriter } from "../formats/bytes.ts";
+import type { ModuleState, PartitionModule } from "../partition/partition-module.ts";
 
 /** The newest fence in a partition's log. The metadata has the earlier ones, because growths do not overlap. */
 export class FenceState implements ModuleState {

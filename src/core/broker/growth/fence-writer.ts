@@ -1,13 +1,13 @@
-import { QuireError } from "../../../base/errors.js";
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import type { ClusterView, TopicPartition } from "../../cluster/view.js";
-import type { Leadership } from "../../replica/replica-ports.js";
-import type { BatchMerger, BatchMergers } from "../merge/batch-merger.js";
-import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
-import type { ModuleLeaderships } from "../partition/module-leaderships.js";
-import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition/partition-module.js";
-import { findState } from "../partition/partition-state.js";
-import { encodeFence, FenceState } from "./fence-state.js";
+import { QuireError } from "../../../base/errors.ts";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import type { ClusterView, TopicPartition } from "../../cluster/view.ts";
+import type { Leadership } from "../../replica/replica-ports.ts";
+import type { BatchMerger, BatchMergers } from "../merge/batch-merger.ts";
+import { type ConfirmOptions, confirm } from "../partition/confirm-read.ts";
+import type { ModuleLeaderships } from "../partition/module-leaderships.ts";
+import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition/partition-module.ts";
+import { findState } from "../partition/partition-state.ts";
+import { encodeFence, FenceState } from "./fence-state.ts";
 
 /** What the controller asks the leader of a parent. It can be repeated. */
 export interface FenceRequest extends TopicPartition {

@@ -1,7 +1,7 @@
-import { QuireError } from "../../../base/errors.js";
-import type { TransactionId } from "../../../base/transaction-id.js";
-import type { AdmittedTransaction } from "../transactions/transactions-port.js";
-import type { KafkaWriter } from "./id-steps.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { TransactionId } from "../../../base/transaction-id.ts";
+import type { AdmittedTransaction } from "../transactions/transactions-port.ts";
+import type { KafkaWriter } from "./id-steps.ts";
 
 /** The answer holds only until the callback returns, so the callback must propose its entry at once. */
 export type Admit = (outcome: AdmittedTransaction | QuireError) => void;

@@ -1,7 +1,7 @@
-import { unreachable } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { transactionLimits } from "../../../base/limits.js";
-import type { IdRefusal } from "./id-steps.js";
+import { unreachable } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { transactionLimits } from "../../../base/limits.ts";
+import type { IdRefusal } from "./id-steps.ts";
 
 const SHOWN_LENGTH = 100;
 

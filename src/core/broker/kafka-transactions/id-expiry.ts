@@ -1,8 +1,8 @@
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import { encodeSteps } from "../formats/steps-codec.js";
-import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition/partition-module.js";
-import type { IdStep } from "./id-steps.js";
-import { TransactionalIds } from "./transactional-ids.js";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import { encodeSteps } from "../formats/steps-codec.ts";
+import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition/partition-module.ts";
+import type { IdStep } from "./id-steps.ts";
+import { TransactionalIds } from "./transactional-ids.ts";
 
 /** Lets a coordinator forget the transactional ids that were not used for `producers.expireMs`. */
 export class IdExpiry implements ModuleLeadership {

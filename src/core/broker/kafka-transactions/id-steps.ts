@@ -1,5 +1,5 @@
 /** The steps in an entry of kind `transactionalIds`. Each is checked when it is applied. */
-import type { TransactionId } from "../../../base/transaction-id.js";
+import type { TransactionId } from "../../../base/transaction-id.ts";
 
 /** A running Kafka producer, as its requests name it. One instance has many transactions. */
 export interface KafkaInstance {

@@ -1,21 +1,21 @@
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import { metadataBehind } from "../../../base/refusals.js";
-import { type TransactionId, transactionName } from "../../../base/transaction-id.js";
-import type { TopicPartition } from "../../cluster/view.js";
-import type { Leadership, Replica } from "../../replica/replica-ports.js";
-import { confirm } from "../partition/confirm-read.js";
-import { RequestedSteps } from "../partition/requested-steps.js";
-import type { CommitPause } from "../transactions/coordinator/commit-pause.js";
-import { isForeign } from "../transactions/coordinator/coordinator-state.js";
-import { refusalOf } from "../transactions/coordinator/decision-errors.js";
-import type { TransactionServices } from "../transactions/transaction-services.js";
-import type { Ending, TransactionAnswer, TransactionRequest } from "../transactions/transactions-port.js";
-import { idRefusal, notInTransaction } from "./id-errors.js";
-import type { IdResult, IdStep, KafkaInstance, KafkaProducer, NewInstance } from "./id-steps.js";
-import { type KafkaTransaction, needsNewId, type TransactionalId, type TransactionalIds } from "./transactional-ids.js";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import { metadataBehind } from "../../../base/refusals.ts";
+import { type TransactionId, transactionName } from "../../../base/transaction-id.ts";
+import type { TopicPartition } from "../../cluster/view.ts";
+import type { Leadership, Replica } from "../../replica/replica-ports.ts";
+import { confirm } from "../partition/confirm-read.ts";
+import { RequestedSteps } from "../partition/requested-steps.ts";
+import type { CommitPause } from "../transactions/coordinator/commit-pause.ts";
+import { isForeign } from "../transactions/coordinator/coordinator-state.ts";
+import { refusalOf } from "../transactions/coordinator/decision-errors.ts";
+import type { TransactionServices } from "../transactions/transaction-services.ts";
+import type { Ending, TransactionAnswer, TransactionRequest } from "../transactions/transactions-port.ts";
+import { idRefusal, notInTransaction } from "./id-errors.ts";
+import type { IdResult, IdStep, KafkaInstance, KafkaProducer, NewInstance } from "./id-steps.ts";
+import { type KafkaTransaction, needsNewId, type TransactionalId, type TransactionalIds } from "./transactional-ids.ts";
 
 /**
  * The interval at which timeouts are checked and delivered transactions are completed, while there are transactions.

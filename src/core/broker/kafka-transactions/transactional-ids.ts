@@ -1,11 +1,11 @@
-import { hasOwner, hasReserve } from "../../../base/access/producer-owner.js";
-import { unreachable } from "../../../base/assert.js";
-import { limits, transactionLimits } from "../../../base/limits.js";
-import type { Frame } from "../../../base/records/frame.js";
-import type { TransactionId } from "../../../base/transaction-id.js";
-import { decodeSteps } from "../formats/steps-codec.js";
-import type { ModuleState } from "../partition/partition-module.js";
-import type { IdResult, IdStep, KafkaInstance, KafkaProducer } from "./id-steps.js";
+import { hasOwner, hasReserve } from "../../../base/access/producer-owner.ts";
+import { unreachable } from "../../../base/assert.ts";
+import { limits, transactionLimits } from "../../../base/limits.ts";
+import type { Frame } from "../../../base/records/frame.ts";
+import type { TransactionId } from "../../../base/transaction-id.ts";
+import { decodeSteps } from "../formats/steps-codec.ts";
+import type { ModuleState } from "../partition/partition-module.ts";
+import type { IdResult, IdStep, KafkaInstance, KafkaProducer } from "./id-steps.ts";
 
 /** The highest of Kafka's epochs that a client gets. Clients treat the next one as an overflow. */
 export const PRODUCER_EPOCH_MAX = 0x7ffe;

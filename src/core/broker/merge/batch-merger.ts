@@ -1,16 +1,16 @@
-import { QuireError } from "../../../base/errors.js";
-import { type Offset, offset, type Term } from "../../../base/ids.js";
-import type { Clock } from "../../../base/ports.js";
-import { AppendPlace } from "../../../base/scheduler/append-place.js";
-import type { Rounds } from "../../../base/scheduler/rounds.js";
-import type { ClientLane } from "../../../base/scheduler/scheduler.js";
-import type { TopicSettings } from "../../cluster/view.js";
-import type { Committed, Leadership, Placed, Replica } from "../../replica/replica-ports.js";
-import type { RecordCodec } from "../formats/record-codec.js";
-import { Congestion } from "./congestion.js";
-import { PacedRounds, type RoundMember } from "./paced-rounds.js";
-import type { Part } from "./part.js";
-import { type WaitingBatch, WaitingParts } from "./waiting-parts.js";
+import { QuireError } from "../../../base/errors.ts";
+import { type Offset, offset, type Term } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { AppendPlace } from "../../../base/scheduler/append-place.ts";
+import type { Rounds } from "../../../base/scheduler/rounds.ts";
+import type { ClientLane } from "../../../base/scheduler/scheduler.ts";
+import type { TopicSettings } from "../../cluster/view.ts";
+import type { Committed, Leadership, Placed, Replica } from "../../replica/replica-ports.ts";
+import type { RecordCodec } from "../formats/record-codec.ts";
+import { Congestion } from "./congestion.ts";
+import { PacedRounds, type RoundMember } from "./paced-rounds.ts";
+import type { Part } from "./part.ts";
+import { type WaitingBatch, WaitingParts } from "./waiting-parts.ts";
 
 /** An admitted batch. Its callbacks are those of `Replica.propose`, with the offset of the batch's own first record. */
 export interface AdmittedBatch extends WaitingBatch {

@@ -7,9 +7,9 @@ import {
   KafkaAttribute,
   kafkaAttributesOf,
   readInt64BE,
-} from "../../../base/records/kafka-batch.js";
-import type { EncodedBatch, RecordsSummary } from "./merge-records.js";
-import { fromZigzag, isText, read, toZigzag, varint, varintBytes, writeVarint } from "./varints.js";
+} from "../../../base/records/kafka-batch.ts";
+import type { EncodedBatch, RecordsSummary } from "./merge-records.ts";
+import { fromZigzag, isText, read, toZigzag, varint, varintBytes, writeVarint } from "./varints.ts";
 
 /** The length -1 as a zigzag number. */
 const NULL = 1;

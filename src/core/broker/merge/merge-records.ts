@@ -2,8 +2,8 @@
  * Joins the bodies of batches to one `Records` message (records.proto). Keys, values and headers keep their bytes, and
  * only the timestamps are encoded again.
  */
-import { plainHeader, type RecordBatchHeader } from "../../../base/records/record-batch.js";
-import { fromZigzag, isText, read, toZigzag, varint, varintBytes, writeVarint } from "./varints.js";
+import { plainHeader, type RecordBatchHeader } from "../../../base/records/record-batch.ts";
+import { fromZigzag, isText, read, toZigzag, varint, varintBytes, writeVarint } from "./varints.ts";
 
 export interface EncodedBatch {
   readonly batch: RecordBatchHeader;

@@ -1,5 +1,5 @@
-import type { Clock } from "../../../base/ports.js";
-import { Rounds } from "../../../base/scheduler/rounds.js";
+import type { Clock } from "../../../base/ports.ts";
+import { Rounds } from "../../../base/scheduler/rounds.ts";
 
 /** The longest time for which a partition with a stuck log holds back the others. */
 export const ROUND_MS_MAX = 10;

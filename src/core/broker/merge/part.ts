@@ -1,16 +1,16 @@
-import { features } from "../../../base/feature-level.js";
-import { limits } from "../../../base/limits.js";
+import { features } from "../../../base/feature-level.ts";
+import { limits } from "../../../base/limits.ts";
 import {
   KafkaAttribute,
   KafkaBatchAt,
   KafkaCompression,
   kafkaAttributesOf,
-} from "../../../base/records/kafka-batch.js";
-import { Compression, type RecordBatchHeader } from "../../../base/records/record-batch.js";
-import type { PreparedRequest } from "../data-plane-port.js";
-import type { CodecName, RecordCodec } from "../formats/record-codec.js";
-import { isMergeableKafka } from "./merge-kafka.js";
-import { type EncodedBatch, isMergeable } from "./merge-records.js";
+} from "../../../base/records/kafka-batch.ts";
+import { Compression, type RecordBatchHeader } from "../../../base/records/record-batch.ts";
+import type { PreparedRequest } from "../data-plane-port.ts";
+import type { CodecName, RecordCodec } from "../formats/record-codec.ts";
+import { isMergeableKafka } from "./merge-kafka.ts";
+import { type EncodedBatch, isMergeable } from "./merge-records.ts";
 
 /** The names of the compressions by their numbers in each format. */
 const QUIRE_CODECS = Object.keys(Compression) as CodecName[];

@@ -1,16 +1,16 @@
-import { assert } from "../../../base/assert.js";
-import { limits } from "../../../base/limits.js";
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import { BodyFormat } from "../../../base/records/frame.js";
-import { KafkaAttribute, KafkaBatchAt, KafkaCompression } from "../../../base/records/kafka-batch.js";
-import { Compression, plainHeader } from "../../../base/records/record-batch.js";
-import type { Proposal } from "../../replica/replica-ports.js";
-import { type IndexedJob, joinJobIndexes } from "../formats/job-index.js";
-import { encodeMergedIndex } from "../formats/merged-index.js";
-import type { CodecName, RecordCodec } from "../formats/record-codec.js";
-import { joinKafkaRecords } from "./merge-kafka.js";
-import { type EncodedBatch, joinRecords, mergedBytesMax, summaryOf } from "./merge-records.js";
-import type { Part } from "./part.js";
+import { assert } from "../../../base/assert.ts";
+import { limits } from "../../../base/limits.ts";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import { BodyFormat } from "../../../base/records/frame.ts";
+import { KafkaAttribute, KafkaBatchAt, KafkaCompression } from "../../../base/records/kafka-batch.ts";
+import { Compression, plainHeader } from "../../../base/records/record-batch.ts";
+import type { Proposal } from "../../replica/replica-ports.ts";
+import { type IndexedJob, joinJobIndexes } from "../formats/job-index.ts";
+import { encodeMergedIndex } from "../formats/merged-index.ts";
+import type { CodecName, RecordCodec } from "../formats/record-codec.ts";
+import { joinKafkaRecords } from "./merge-kafka.ts";
+import { type EncodedBatch, joinRecords, mergedBytesMax, summaryOf } from "./merge-records.ts";
+import type { Part } from "./part.ts";
 
 export interface WaitingBatch {
   /** The entry of the batch if it stays alone. */

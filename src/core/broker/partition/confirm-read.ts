@@ -1,8 +1,8 @@
-import { QuireError } from "../../../base/errors.js";
-import type { TopicPartition } from "../../cluster/view.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { Deadlines } from "./deadlines.js";
-import type { ServedPartitions } from "./served-partitions.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { TopicPartition } from "../../cluster/view.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { Deadlines } from "./deadlines.ts";
+import type { ServedPartitions } from "./served-partitions.ts";
 
 export interface ConfirmOptions {
   readonly partitions: ServedPartitions;

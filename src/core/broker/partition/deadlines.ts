@@ -1,5 +1,5 @@
-import { assert } from "../../../base/assert.js";
-import type { Clock, Timer } from "../../../base/ports.js";
+import { assert } from "../../../base/assert.ts";
+import type { Clock, Timer } from "../../../base/ports.ts";
 
 /** An object with a deadline, after which `Deadlines` calls `expire`. */
 export interface Expiring {

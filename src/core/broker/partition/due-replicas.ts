@@ -1,6 +1,6 @@
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { ClusterView } from "../../cluster/view.js";
-import type { Replica, WatchedReplicas } from "../../replica/replica-ports.js";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { ClusterView } from "../../cluster/view.ts";
+import type { Replica, WatchedReplicas } from "../../replica/replica-ports.ts";
 
 export interface DueReplicasOptions {
   readonly replicas: WatchedReplicas;

@@ -1,6 +1,6 @@
-import { assert } from "../../../base/assert.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { Subscribers } from "../write/subscribers.js";
+import { assert } from "../../../base/assert.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { Subscribers } from "../write/subscribers.ts";
 
 /**
  * The part of a protocol that works on the partitions that this broker leads, such as the coordinators of Kafka's

@@ -1,14 +1,14 @@
-import { assert } from "../../../base/assert.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { Replica } from "../../replica/replica-ports.js";
+import { assert } from "../../../base/assert.ts";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
 import type {
   LeadershipClass,
   LedPartition,
   ModuleLeadership,
   ModuleServices,
   PartitionModule,
-} from "./partition-module.js";
-import { PartitionState } from "./partition-state.js";
+} from "./partition-module.ts";
+import { PartitionState } from "./partition-state.ts";
 
 export interface ModuleLeadershipsOptions extends ModuleServices {
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;

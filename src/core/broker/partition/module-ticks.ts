@@ -1,8 +1,8 @@
-import type { Clock, Timer } from "../../../base/ports.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { ModuleLeaderships } from "./module-leaderships.js";
-import type { PartitionModule, PartitionSettings } from "./partition-module.js";
+import type { Clock, Timer } from "../../../base/ports.ts";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { ModuleLeaderships } from "./module-leaderships.ts";
+import type { PartitionModule, PartitionSettings } from "./partition-module.ts";
 
 export interface ModuleTicksOptions {
   readonly replicas: () => Iterable<Replica>;

@@ -1,6 +1,6 @@
-import type { Offset } from "../../../base/ids.js";
-import type { ParkedReplica } from "../../replica/replica-ports.js";
-import type { QueueReport } from "../queues/queues-port.js";
+import type { Offset } from "../../../base/ids.ts";
+import type { ParkedReplica } from "../../replica/replica-ports.ts";
+import type { QueueReport } from "../queues/queues-port.ts";
 
 /** The place of a consumer group in a parked partition. */
 export interface ParkedLag {

@@ -3,14 +3,14 @@
  * idempotent producers. Every module has a folder with a file `…-module.ts`, and a line in `installed/state.ts`.
  */
 
-import type { Offset } from "../../../base/ids.js";
-import type { Clock, ClusterTime } from "../../../base/ports.js";
-import type { EntryKindCode } from "../../../base/records/entry-kind.js";
-import type { Frame } from "../../../base/records/frame.js";
-import type { Sliced } from "../../../base/scheduler/sliced.js";
-import type { GroupsView } from "../../cluster/group-info.js";
-import type { ClusterView } from "../../cluster/view.js";
-import type { LeaderState, Leadership, Replica, StateMachine } from "../../replica/replica-ports.js";
+import type { Offset } from "../../../base/ids.ts";
+import type { Clock, ClusterTime } from "../../../base/ports.ts";
+import type { EntryKindCode } from "../../../base/records/entry-kind.ts";
+import type { Frame } from "../../../base/records/frame.ts";
+import type { Sliced } from "../../../base/scheduler/sliced.ts";
+import type { GroupsView } from "../../cluster/group-info.ts";
+import type { ClusterView } from "../../cluster/view.ts";
+import type { LeaderState, Leadership, Replica, StateMachine } from "../../replica/replica-ports.ts";
 
 export interface PartitionModule {
   /** Identifies the module in the list of the kinds of state. It is not stored. */

@@ -8,8 +8,8 @@
  *
  * Release 0.1.0 knows only version 1.
  */
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
 
 export type SnapshotVersion = 1 | 2;
 

@@ -1,28 +1,28 @@
-import { readInt64, writeInt64 } from "../../../base/algorithms/int64.js";
-import { assert, assertSafeInteger } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { type Offset, offset } from "../../../base/ids.js";
-import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
-import { frameBytes } from "../../../base/records/frame-codec.js";
-import type { Scheduler } from "../../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
+import { readInt64, writeInt64 } from "../../../base/algorithms/int64.ts";
+import { assert, assertSafeInteger } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { type Offset, offset } from "../../../base/ids.ts";
+import { endOffsetOf, type Frame } from "../../../base/records/frame.ts";
+import { frameBytes } from "../../../base/records/frame-codec.ts";
+import type { Scheduler } from "../../../base/scheduler/scheduler.ts";
+import { runSliced, type Sliced } from "../../../base/scheduler/sliced.ts";
 import {
   EntryKind,
   type ReadDetail,
   type Replica,
   SLICED_SNAPSHOT_BYTES_MIN,
   type StateMachine,
-} from "../../replica/replica-ports.js";
-import { decodeTrimEntry } from "../formats/trim-entry.js";
-import type { History } from "../tiers/state/history-of.js";
-import type { ModuleState, ModuleStates, PartitionModule, StateClass } from "./partition-module.js";
+} from "../../replica/replica-ports.ts";
+import { decodeTrimEntry } from "../formats/trim-entry.ts";
+import type { History } from "../tiers/state/history-of.ts";
+import type { ModuleState, ModuleStates, PartitionModule, StateClass } from "./partition-module.ts";
 import {
   decodeSnapshot,
   encodeSnapshot,
   newerSnapshot,
   type SnapshotSection,
   type SnapshotVersion,
-} from "./partition-snapshot.js";
+} from "./partition-snapshot.ts";
 
 const OFFSETS_SECTION = { tag: 1, version: 1 } as const;
 const NO_STATES: readonly ModuleState[] = [];

@@ -1,5 +1,5 @@
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { Frame } from "../../../base/records/frame.js";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { Frame } from "../../../base/records/frame.ts";
 
 /**
  * The records that were written to a partition and sent from it to consumers, while this broker led it. The sizes are

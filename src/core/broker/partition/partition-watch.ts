@@ -1,6 +1,6 @@
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { ClusterView, ViewChange } from "../../cluster/view.js";
-import type { Replica } from "../../replica/replica-ports.js";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { ClusterView, ViewChange } from "../../cluster/view.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
 
 interface Watched {
   readonly replica: Replica;

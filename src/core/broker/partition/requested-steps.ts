@@ -1,13 +1,13 @@
-import { QuireError } from "../../../base/errors.js";
-import { KIB } from "../../../base/limits.js";
-import type { Clock } from "../../../base/ports.js";
-import type { EntryKindCode } from "../../../base/records/entry-kind.js";
-import type { TopicPartition } from "../../cluster/view.js";
-import type { Leadership } from "../../replica/replica-ports.js";
-import { encodeSteps } from "../formats/steps-codec.js";
-import type { Deadlines } from "./deadlines.js";
-import type { ServedPartitions } from "./served-partitions.js";
-import { StepWriter } from "./step-writer.js";
+import { QuireError } from "../../../base/errors.ts";
+import { KIB } from "../../../base/limits.ts";
+import type { Clock } from "../../../base/ports.ts";
+import type { EntryKindCode } from "../../../base/records/entry-kind.ts";
+import type { TopicPartition } from "../../cluster/view.ts";
+import type { Leadership } from "../../replica/replica-ports.ts";
+import { encodeSteps } from "../formats/steps-codec.ts";
+import type { Deadlines } from "./deadlines.ts";
+import type { ServedPartitions } from "./served-partitions.ts";
+import { StepWriter } from "./step-writer.ts";
 
 const ENTRY_CHARS = 256 * KIB;
 /** The maximum number of steps without an outcome. */

@@ -1,10 +1,10 @@
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
-import { leaderUnknown, metadataNotRead, notLeader, partitionNotFound, topicNotFound } from "../../../base/refusals.js";
-import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.js";
-import type { ClusterView, PartitionInfo, TopicInfo, TopicPartition } from "../../cluster/view.js";
-import type { LeaderHint, Replica } from "../../replica/replica-ports.js";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
+import { leaderUnknown, metadataNotRead, notLeader, partitionNotFound, topicNotFound } from "../../../base/refusals.ts";
+import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.ts";
+import type { ClusterView, PartitionInfo, TopicInfo, TopicPartition } from "../../cluster/view.ts";
+import type { LeaderHint, Replica } from "../../replica/replica-ports.ts";
 
 /** A partition for which this broker answers requests. */
 export interface ServedPartition {

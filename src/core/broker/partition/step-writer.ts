@@ -1,8 +1,8 @@
-import { InFlightMap } from "../../../base/algorithms/in-flight-map.js";
-import { QuireError } from "../../../base/errors.js";
-import type { Clock, Timer } from "../../../base/ports.js";
-import type { EntryKindCode } from "../../../base/records/entry-kind.js";
-import type { Committed, Leadership } from "../../replica/replica-ports.js";
+import { InFlightMap } from "../../../base/algorithms/in-flight-map.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { Clock, Timer } from "../../../base/ports.ts";
+import type { EntryKindCode } from "../../../base/records/entry-kind.ts";
+import type { Committed, Leadership } from "../../replica/replica-ports.ts";
 
 /** May be called while an entry is applied. */
 export type StepDone<Result> = (outcome: Result | Error) => void;

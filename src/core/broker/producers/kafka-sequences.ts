@@ -1,5 +1,5 @@
 /** Kafka's sequences begin anywhere, and continue at 0 after 2^31 - 1. */
-import type { RecordBatchHeader } from "../../../base/records/record-batch.js";
+import type { RecordBatchHeader } from "../../../base/records/record-batch.ts";
 
 const SEQUENCES = 2 ** 31;
 

@@ -1,14 +1,14 @@
-import { isKeyId } from "../../../base/access/producer-owner.js";
-import { assert, assertSafeInteger } from "../../../base/assert.js";
-import { type Offset, offset } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import { BodyFormat } from "../../../base/records/frame.js";
-import { EntryKind, type Frame } from "../../replica/replica-ports.js";
-import { type BatchPart, partsOf } from "../formats/merged-index.js";
-import type { ModuleState } from "../partition/partition-module.js";
-import { kafkaSequenceAfter } from "./kafka-sequences.js";
-import { decodeProducersEntry, type ProducersEntry } from "./producers-entry.js";
-import { RecencyMap } from "./recency-map.js";
+import { isKeyId } from "../../../base/access/producer-owner.ts";
+import { assert, assertSafeInteger } from "../../../base/assert.ts";
+import { type Offset, offset } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import { BodyFormat } from "../../../base/records/frame.ts";
+import { EntryKind, type Frame } from "../../replica/replica-ports.ts";
+import { type BatchPart, partsOf } from "../formats/merged-index.ts";
+import type { ModuleState } from "../partition/partition-module.ts";
+import { kafkaSequenceAfter } from "./kafka-sequences.ts";
+import { decodeProducersEntry, type ProducersEntry } from "./producers-entry.ts";
+import { RecencyMap } from "./recency-map.ts";
 
 /** The fields of a committed batch that are needed to answer a retry. */
 export interface WrittenBatch {

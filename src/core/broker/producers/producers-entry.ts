@@ -1,5 +1,5 @@
-import { assertSafeInteger } from "../../../base/assert.js";
-import { corruptEntry, readEntryNumber } from "../formats/corrupt-entry.js";
+import { assertSafeInteger } from "../../../base/assert.ts";
+import { corruptEntry, readEntryNumber } from "../formats/corrupt-entry.ts";
 
 /** The content of a `producers` entry: the current time, and the idempotent producers that the partition forgets. */
 export interface ProducersEntry {

@@ -1,8 +1,8 @@
-import { EntryKind } from "../../replica/replica-ports.js";
-import { isMerged } from "../formats/merged-index.js";
-import { housekeepingMs, type PartitionModule } from "../partition/partition-module.js";
-import { ProducerTable } from "./producer-table.js";
-import { SequenceCheck } from "./sequence-check.js";
+import { EntryKind } from "../../replica/replica-ports.ts";
+import { isMerged } from "../formats/merged-index.ts";
+import { housekeepingMs, type PartitionModule } from "../partition/partition-module.ts";
+import { ProducerTable } from "./producer-table.ts";
+import { SequenceCheck } from "./sequence-check.ts";
 
 /**
  * Idempotent producers: a batch that is sent several times is written only once.

@@ -1,4 +1,4 @@
-import { LazyMap } from "../../../base/algorithms/lazy-map.js";
+import { LazyMap } from "../../../base/algorithms/lazy-map.ts";
 
 interface Link<Key, Value> {
   readonly key: Key;

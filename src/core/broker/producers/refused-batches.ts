@@ -1,7 +1,7 @@
-import type { QuireError } from "../../../base/errors.js";
-import type { Clock } from "../../../base/ports.js";
-import type { ProduceRequest } from "../data-plane-port.js";
-import { isAtOrBefore } from "./kafka-sequences.js";
+import type { QuireError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports.ts";
+import type { ProduceRequest } from "../data-plane-port.ts";
+import { isAtOrBefore } from "./kafka-sequences.ts";
 
 /** Clients give up a batch after two to five minutes. */
 const KEPT_MS = 300_000;

@@ -1,11 +1,11 @@
-import type { Clock } from "../../../base/ports.js";
-import { tenantLimitsOf } from "../../../base/queues/tenant-limits.js";
-import type { QueueGroupInfo } from "../../cluster/queue-info.js";
-import type { ClusterView } from "../../cluster/view.js";
-import { LimitAllocator } from "./limit-allocator.js";
-import type { Allocation, Demand } from "./queues-port.js";
-import { signatureOf, type TenantAnswer, type TenantReport } from "./tenants/permit-messages.js";
-import { TenantAllocator } from "./tenants/tenant-allocator.js";
+import type { Clock } from "../../../base/ports.ts";
+import { tenantLimitsOf } from "../../../base/queues/tenant-limits.ts";
+import type { QueueGroupInfo } from "../../cluster/queue-info.ts";
+import type { ClusterView } from "../../cluster/view.ts";
+import { LimitAllocator } from "./limit-allocator.ts";
+import type { Allocation, Demand } from "./queues-port.ts";
+import { signatureOf, type TenantAnswer, type TenantReport } from "./tenants/permit-messages.ts";
+import { TenantAllocator } from "./tenants/tenant-allocator.ts";
 
 interface Services {
   readonly view: Pick<ClusterView, "topic">;

@@ -1,7 +1,7 @@
-import { highestOf, PriorityShare } from "../../../base/queues/priority-share.js";
-import type { QueueSettings } from "../../../base/queues/queue-settings.js";
-import { ALLOCATION_MS } from "./limit-requester.js";
-import type { Allocation, Demand } from "./queues-port.js";
+import { highestOf, PriorityShare } from "../../../base/queues/priority-share.ts";
+import type { QueueSettings } from "../../../base/queues/queue-settings.ts";
+import { ALLOCATION_MS } from "./limit-requester.ts";
+import type { Allocation, Demand } from "./queues-port.ts";
 
 /** A partition that has not reported for this time wants nothing. */
 const SILENT_MS = ALLOCATION_MS;

@@ -1,9 +1,9 @@
-import type { Timer } from "../../../base/ports.js";
-import { isLimited } from "../../../base/queues/queue-settings.js";
-import type { QueueGroupInfo } from "../../cluster/queue-info.js";
-import type { Dispatcher } from "./dispatch/dispatcher.js";
-import type { QueueServices } from "./queue-services.js";
-import type { Allocation, Demand } from "./queues-port.js";
+import type { Timer } from "../../../base/ports.ts";
+import { isLimited } from "../../../base/queues/queue-settings.ts";
+import type { QueueGroupInfo } from "../../cluster/queue-info.ts";
+import type { Dispatcher } from "./dispatch/dispatcher.ts";
+import type { QueueServices } from "./queue-services.ts";
+import type { Allocation, Demand } from "./queues-port.ts";
 
 /** The pauses between two reports: while jobs wait or run, and otherwise. */
 const BUSY_MS = 25;

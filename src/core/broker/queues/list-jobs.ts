@@ -1,10 +1,10 @@
-import { readableOffset } from "../readable-range.js";
-import type { Dispatcher } from "./dispatch/dispatcher.js";
-import { blockedOffsets } from "./flows/flow-lookup.js";
-import type { JobBatch } from "./leader/job-batch.js";
-import type { JobState, ListedJob } from "./queues-port.js";
-import { readPage } from "./state/marks.js";
-import { isOnlyRescheduled } from "./state/tried-jobs.js";
+import { readableOffset } from "../readable-range.ts";
+import type { Dispatcher } from "./dispatch/dispatcher.ts";
+import { blockedOffsets } from "./flows/flow-lookup.ts";
+import type { JobBatch } from "./leader/job-batch.ts";
+import type { JobState, ListedJob } from "./queues-port.ts";
+import { readPage } from "./state/marks.ts";
+import { isOnlyRescheduled } from "./state/tried-jobs.ts";
 
 /** The number of bytes of a key or value that a list shows. */
 export const PREVIEW_BYTES = 256;

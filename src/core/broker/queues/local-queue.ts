@@ -1,19 +1,19 @@
-import { LazyMap } from "../../../base/algorithms/lazy-map.js";
-import type { QuireError } from "../../../base/errors.js";
-import { highestOf, type PrioritySet, PriorityShare } from "../../../base/queues/priority-share.js";
-import { hasTenantLimits } from "../../../base/queues/queue-settings.js";
-import type { QueueGroupInfo } from "../../cluster/queue-info.js";
-import type { ParkedReplica } from "../../replica/replica-ports.js";
-import type { Dispatcher, DispatcherOwner } from "./dispatch/dispatcher.js";
-import { LeaseDraft } from "./dispatch/lease-draft.js";
-import { type Renewal, Renewals } from "./dispatch/lease-watch.js";
-import type { RetryPolicy } from "./dispatch/retry-rules.js";
-import { LimitRequester } from "./limit-requester.js";
-import type { DistributedGroup, Distribution, QueuePolicy } from "./queue-policy.js";
-import type { QueueServices } from "./queue-services.js";
-import type { JobWatcher, Taker } from "./queues-port.js";
-import { TenantRequester } from "./tenants/tenant-requester.js";
-import { WorkerShare } from "./worker-share.js";
+import { LazyMap } from "../../../base/algorithms/lazy-map.ts";
+import type { QuireError } from "../../../base/errors.ts";
+import { highestOf, type PrioritySet, PriorityShare } from "../../../base/queues/priority-share.ts";
+import { hasTenantLimits } from "../../../base/queues/queue-settings.ts";
+import type { QueueGroupInfo } from "../../cluster/queue-info.ts";
+import type { ParkedReplica } from "../../replica/replica-ports.ts";
+import type { Dispatcher, DispatcherOwner } from "./dispatch/dispatcher.ts";
+import { LeaseDraft } from "./dispatch/lease-draft.ts";
+import { type Renewal, Renewals } from "./dispatch/lease-watch.ts";
+import type { RetryPolicy } from "./dispatch/retry-rules.ts";
+import { LimitRequester } from "./limit-requester.ts";
+import type { DistributedGroup, Distribution, QueuePolicy } from "./queue-policy.ts";
+import type { QueueServices } from "./queue-services.ts";
+import type { JobWatcher, Taker } from "./queues-port.ts";
+import { TenantRequester } from "./tenants/tenant-requester.ts";
+import { WorkerShare } from "./worker-share.ts";
 
 /** The number of jobs after which a round of deliveries lets other work run. */
 const JOBS_PER_ROUND = 10_000;

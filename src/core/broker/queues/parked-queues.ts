@@ -1,10 +1,10 @@
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { QueueGroupInfo } from "../../cluster/queue-info.js";
-import { standsIn } from "../../cluster/shown-leader.js";
-import type { ParkedRows } from "../../replica/replica-ports.js";
-import type { LocalQueue } from "./local-queue.js";
-import type { QueuePolicy } from "./queue-policy.js";
-import type { QueueOptions } from "./queue-services.js";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { QueueGroupInfo } from "../../cluster/queue-info.ts";
+import { standsIn } from "../../cluster/shown-leader.ts";
+import type { ParkedRows } from "../../replica/replica-ports.ts";
+import type { LocalQueue } from "./local-queue.ts";
+import type { QueuePolicy } from "./queue-policy.ts";
+import type { QueueOptions } from "./queue-services.ts";
 
 type Options = Pick<QueueOptions, "view" | "queues"> & { readonly parked?: ParkedRows };
 

@@ -1,21 +1,21 @@
 /** Answers the requests of operators and of polling workers for one partition of a group. */
 
-import { unreachable } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { queueLimits } from "../../../base/limits.js";
-import { finePriorityOf } from "../../../base/queues/fine-priority.js";
-import { describeQueueGroup } from "../../../base/queues/served-queue.js";
-import type { Dispatcher } from "./dispatch/dispatcher.js";
-import { notReady } from "./dispatch/not-ready.js";
-import { currentJob } from "./ids/current-job.js";
-import { listJobs } from "./list-jobs.js";
-import type { PartitionAnswer, PartitionRequest, PartitionRequests } from "./queues-port.js";
-import { answerReceipt } from "./receipts/answer-receipt.js";
-import { rescheduleJob } from "./reschedule-job.js";
-import { findJobs } from "./results/find-jobs.js";
-import { describeEnded, inspectJob } from "./results/inspect-job.js";
-import { newestJobs } from "./results/newest-jobs.js";
+import { unreachable } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { queueLimits } from "../../../base/limits.ts";
+import { finePriorityOf } from "../../../base/queues/fine-priority.ts";
+import { describeQueueGroup } from "../../../base/queues/served-queue.ts";
+import type { Dispatcher } from "./dispatch/dispatcher.ts";
+import { notReady } from "./dispatch/not-ready.ts";
+import { currentJob } from "./ids/current-job.ts";
+import { listJobs } from "./list-jobs.ts";
+import type { PartitionAnswer, PartitionRequest, PartitionRequests } from "./queues-port.ts";
+import { answerReceipt } from "./receipts/answer-receipt.ts";
+import { rescheduleJob } from "./reschedule-job.ts";
+import { findJobs } from "./results/find-jobs.ts";
+import { describeEnded, inspectJob } from "./results/inspect-job.ts";
+import { newestJobs } from "./results/newest-jobs.ts";
 
 export async function answerRequest(
   dispatcher: Dispatcher,

@@ -6,8 +6,8 @@
  * once, when it connects. The jobs beyond the concurrency of all workers cannot be running, so the estimate may be too
  * low but is not too high.
  */
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import type { Taker } from "./queues-port.js";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import type { Taker } from "./queues-port.ts";
 
 interface LeasedJobs {
   /** The number of leased jobs. */

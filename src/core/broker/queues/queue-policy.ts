@@ -4,15 +4,15 @@
  * `undefined`.
  */
 
-import { QuireError } from "../../../base/errors.js";
-import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
-import type { QueueGroupInfo } from "../../cluster/queue-info.js";
-import type { ProduceRequest } from "../data-plane-port.js";
-import type { Dispatcher } from "./dispatch/dispatcher.js";
-import type { Advance, JobTimes } from "./dispatch/job-finder.js";
-import type { JobLoader } from "./dispatch/job-loader.js";
-import type { LeaseDraft } from "./dispatch/lease-draft.js";
-import { ordinaryRetries, type RetryPolicy } from "./dispatch/retry-rules.js";
+import { QuireError } from "../../../base/errors.ts";
+import { isCompanionGroup } from "../../../base/topics/companion-topic.ts";
+import type { QueueGroupInfo } from "../../cluster/queue-info.ts";
+import type { ProduceRequest } from "../data-plane-port.ts";
+import type { Dispatcher } from "./dispatch/dispatcher.ts";
+import type { Advance, JobTimes } from "./dispatch/job-finder.ts";
+import type { JobLoader } from "./dispatch/job-loader.ts";
+import type { LeaseDraft } from "./dispatch/lease-draft.ts";
+import { ordinaryRetries, type RetryPolicy } from "./dispatch/retry-rules.ts";
 import type {
   ConsumerRequests,
   PartitionAnswer,
@@ -20,8 +20,8 @@ import type {
   QueueWait,
   Reservation,
   Taker,
-} from "./queues-port.js";
-import type { ServedGroupState } from "./state/served-group-state.js";
+} from "./queues-port.ts";
+import type { ServedGroupState } from "./state/served-group-state.ts";
 
 export interface QueuePolicy {
   /**

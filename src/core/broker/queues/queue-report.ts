@@ -1,11 +1,11 @@
-import { queueLimits } from "../../../base/limits.js";
-import { summaryOf } from "../partition/parked-summary.js";
-import type { Dispatcher } from "./dispatch/dispatcher.js";
-import type { QueuePartition } from "./leader/queue-partition.js";
-import type { LocalQueue } from "./local-queue.js";
-import { concurrencyOfReports, concurrencyOfTakers } from "./prefetched-jobs.js";
-import type { QueueReport, Totals } from "./queues-port.js";
-import { noTotals } from "./state/group-state.js";
+import { queueLimits } from "../../../base/limits.ts";
+import { summaryOf } from "../partition/parked-summary.ts";
+import type { Dispatcher } from "./dispatch/dispatcher.ts";
+import type { QueuePartition } from "./leader/queue-partition.ts";
+import type { LocalQueue } from "./local-queue.ts";
+import { concurrencyOfReports, concurrencyOfTakers } from "./prefetched-jobs.ts";
+import type { QueueReport, Totals } from "./queues-port.ts";
+import { noTotals } from "./state/group-state.ts";
 
 /** A report names at most this many workers, those with the most jobs first. */
 const WORKERS_MAX = 100;

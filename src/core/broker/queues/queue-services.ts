@@ -1,15 +1,15 @@
-import { QuireError } from "../../../base/errors.js";
-import type { Clock, ClusterTime, Logger, Metrics, Random } from "../../../base/ports.js";
-import type { Lane, Scheduler } from "../../../base/scheduler/scheduler.js";
-import type { QueuesView } from "../../cluster/queue-info.js";
-import type { ClusterView, TopicPartition } from "../../cluster/view.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { ChunkCache } from "../compaction/chunk-cache.js";
-import type { RecordCodec } from "../formats/record-codec.js";
-import type { Deadlines } from "../partition/deadlines.js";
-import type { TrafficCounters } from "../partition/partition-traffic.js";
-import type { BatchCache } from "./leader/batch-cache.js";
-import type { QueueCluster } from "./queues-port.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { Clock, ClusterTime, Logger, Metrics, Random } from "../../../base/ports.ts";
+import type { Lane, Scheduler } from "../../../base/scheduler/scheduler.ts";
+import type { QueuesView } from "../../cluster/queue-info.ts";
+import type { ClusterView, TopicPartition } from "../../cluster/view.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { ChunkCache } from "../compaction/chunk-cache.ts";
+import type { RecordCodec } from "../formats/record-codec.ts";
+import type { Deadlines } from "../partition/deadlines.ts";
+import type { TrafficCounters } from "../partition/partition-traffic.ts";
+import type { BatchCache } from "./leader/batch-cache.ts";
+import type { QueueCluster } from "./queues-port.ts";
 
 export interface QueueOptions {
   readonly view: ClusterView;

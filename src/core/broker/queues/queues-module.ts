@@ -1,7 +1,7 @@
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import { jobIndexOf } from "../formats/merged-index.js";
-import type { PartitionModule } from "../partition/partition-module.js";
-import { QueueState } from "./state/queue-state.js";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import { jobIndexOf } from "../formats/merged-index.ts";
+import type { PartitionModule } from "../partition/partition-module.ts";
+import { QueueState } from "./state/queue-state.ts";
 
 /**
  * Queue groups. `LocalQueues` manages the partitions that this broker leads, because workers and limits span several of

@@ -3,21 +3,21 @@
  * plain data, so JSON can carry them.
  */
 
-import type { QuireError } from "../../../base/errors.js";
-import type { JobOutcome, JobResults } from "../../../base/queues/job-results.js";
-import type { PrioritySet } from "../../../base/queues/priority-share.js";
-import type { ScheduleHolder } from "../../../base/queues/schedule-rules.js";
-import type { ServedQueue } from "../../../base/queues/served-queue.js";
-import type { PartitionWait } from "../../../base/topics/partition-wait.js";
-import type { QueueGroupInfo, ScheduleInfo } from "../../cluster/queue-info.js";
-import type { DecodedRecord } from "../formats/record-codec.js";
-import type { FlowAnswer, FlowKind, FlowRequest } from "./flows/flows-port.js";
-import type { RelativeAnswer, RelativeKind, RelativeRequest } from "./relatives-port.js";
-import type { Totals } from "./state/group-state.js";
-import type { Attempt } from "./state/lease-deadlines.js";
-import type { DeadReason } from "./state/queue-steps.js";
-import type { Closure } from "./state/served-group-state.js";
-import type { TenantAnswer, TenantReport } from "./tenants/permit-messages.js";
+import type { QuireError } from "../../../base/errors.ts";
+import type { JobOutcome, JobResults } from "../../../base/queues/job-results.ts";
+import type { PrioritySet } from "../../../base/queues/priority-share.ts";
+import type { ScheduleHolder } from "../../../base/queues/schedule-rules.ts";
+import type { ServedQueue } from "../../../base/queues/served-queue.ts";
+import type { PartitionWait } from "../../../base/topics/partition-wait.ts";
+import type { QueueGroupInfo, ScheduleInfo } from "../../cluster/queue-info.ts";
+import type { DecodedRecord } from "../formats/record-codec.ts";
+import type { FlowAnswer, FlowKind, FlowRequest } from "./flows/flows-port.ts";
+import type { RelativeAnswer, RelativeKind, RelativeRequest } from "./relatives-port.ts";
+import type { Totals } from "./state/group-state.ts";
+import type { Attempt } from "./state/lease-deadlines.ts";
+import type { DeadReason } from "./state/queue-steps.ts";
+import type { Closure } from "./state/served-group-state.ts";
+import type { TenantAnswer, TenantReport } from "./tenants/permit-messages.ts";
 
 export type { Attempt, DeadReason, Totals };
 

@@ -1,10 +1,10 @@
-import { unreachable } from "../../../base/assert.js";
-import { topicNotFound } from "../../../base/refusals.js";
-import { describeIds } from "./ids/describe-ids.js";
-import { answerLastOccurrence } from "./leader/last-occurrence.js";
-import type { QueuePartition } from "./leader/queue-partition.js";
-import { answerDueJobs, answerHasPassed, answerHeldKeys } from "./order/order-requests.js";
-import type { RelativeAnswer, RelativeKind, RelativeRequest } from "./relatives-port.js";
+import { unreachable } from "../../../base/assert.ts";
+import { topicNotFound } from "../../../base/refusals.ts";
+import { describeIds } from "./ids/describe-ids.ts";
+import { answerLastOccurrence } from "./leader/last-occurrence.ts";
+import type { QueuePartition } from "./leader/queue-partition.ts";
+import { answerDueJobs, answerHasPassed, answerHeldKeys } from "./order/order-requests.ts";
+import type { RelativeAnswer, RelativeKind, RelativeRequest } from "./relatives-port.ts";
 
 export async function answerRelative(
   led: QueuePartition,

@@ -1,8 +1,8 @@
 /** The requests between the leaders of an ancestor and a descendant. All can be repeated. From feature level 10 on. */
-import type { TopicPartition } from "../../cluster/view.js";
-import type { IdRequests } from "./ids/inherited-ids.js";
-import type { LastOccurrence, LastOccurrenceRequest } from "./leader/last-occurrence.js";
-import type { OrderRequests } from "./order/order-port.js";
+import type { TopicPartition } from "../../cluster/view.ts";
+import type { IdRequests } from "./ids/inherited-ids.ts";
+import type { LastOccurrence, LastOccurrenceRequest } from "./leader/last-occurrence.ts";
+import type { OrderRequests } from "./order/order-port.ts";
 
 interface RelativeRequests extends IdRequests, OrderRequests {
   "last-occurrence"(request: LastOccurrenceRequest): LastOccurrence;

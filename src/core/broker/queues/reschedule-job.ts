@@ -1,12 +1,12 @@
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { queueLimits } from "../../../base/limits.js";
-import { finePriorityOf } from "../../../base/queues/fine-priority.js";
-import { readableOffset } from "../readable-range.js";
-import type { Dispatcher } from "./dispatch/dispatcher.js";
-import { currentJob } from "./ids/current-job.js";
-import { timeUnknown } from "./queue-services.js";
-import type { PartitionRequest } from "./queues-port.js";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { queueLimits } from "../../../base/limits.ts";
+import { finePriorityOf } from "../../../base/queues/fine-priority.ts";
+import { readableOffset } from "../readable-range.ts";
+import type { Dispatcher } from "./dispatch/dispatcher.ts";
+import { currentJob } from "./ids/current-job.ts";
+import { timeUnknown } from "./queue-services.ts";
+import type { PartitionRequest } from "./queues-port.ts";
 
 /** The other half of the histories is left for failures. */
 const HISTORY_BYTES_MAX = queueLimits.triedBytesPerPartition / 2;

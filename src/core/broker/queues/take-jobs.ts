@@ -1,6 +1,6 @@
-import type { Random } from "../../../base/ports.js";
-import type { LocalQueue } from "./local-queue.js";
-import type { LeaseDelivery, ReceiptTerms, Taker } from "./queues-port.js";
+import type { Random } from "../../../base/ports.ts";
+import type { LocalQueue } from "./local-queue.ts";
+import type { LeaseDelivery, ReceiptTerms, Taker } from "./queues-port.ts";
 
 export interface TakeTerms {
   readonly countMax: number;

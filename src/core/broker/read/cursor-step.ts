@@ -1,5 +1,5 @@
-import type { Frame } from "../../../base/records/frame.js";
-import type { Turn } from "./read-pace.js";
+import type { Frame } from "../../../base/records/frame.ts";
+import type { Turn } from "./read-pace.ts";
 
 export interface ReadOptions {
   readonly bytesMax: number;

@@ -1,12 +1,12 @@
-import { type Offset, offset } from "../../../base/ids.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { FenceDistance, FenceQuery } from "../data-plane-port.js";
-import { GroupOffsetTable } from "../group-offsets/group-offset-table.js";
-import type { LeaderServices } from "../leader-services.js";
-import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
-import { findState } from "../partition/partition-state.js";
-import { abortedOffsets, compactedOffset, countAbsent, earliestOffset } from "../readable-range.js";
-import { localStartOf } from "../tiers/state/needs.js";
+import { type Offset, offset } from "../../../base/ids.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { FenceDistance, FenceQuery } from "../data-plane-port.ts";
+import { GroupOffsetTable } from "../group-offsets/group-offset-table.ts";
+import type { LeaderServices } from "../leader-services.ts";
+import { type ConfirmOptions, confirm } from "../partition/confirm-read.ts";
+import { findState } from "../partition/partition-state.ts";
+import { abortedOffsets, compactedOffset, countAbsent, earliestOffset } from "../readable-range.ts";
+import { localStartOf } from "../tiers/state/needs.ts";
 
 type Options = ConfirmOptions & Pick<LeaderServices, "cursor">;
 

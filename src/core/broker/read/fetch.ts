@@ -1,14 +1,14 @@
-import { QuireError } from "../../../base/errors.js";
-import type { Clock } from "../../../base/ports.js";
-import { frameBytes } from "../../../base/records/frame-codec.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { Frame } from "../../storage/log.js";
-import type { FetchRequest, FetchResult } from "../data-plane-port.js";
-import type { ConfirmOptions } from "../partition/confirm-read.js";
-import type { PartitionWatch } from "../partition/partition-watch.js";
-import type { ServedPartitions } from "../partition/served-partitions.js";
-import { earliestOffset } from "../readable-range.js";
-import { Cursor, type CursorOptions } from "./cursor.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { frameBytes } from "../../../base/records/frame-codec.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { Frame } from "../../storage/log.ts";
+import type { FetchRequest, FetchResult } from "../data-plane-port.ts";
+import type { ConfirmOptions } from "../partition/confirm-read.ts";
+import type { PartitionWatch } from "../partition/partition-watch.ts";
+import type { ServedPartitions } from "../partition/served-partitions.ts";
+import { earliestOffset } from "../readable-range.ts";
+import { Cursor, type CursorOptions } from "./cursor.ts";
 
 export interface FetchOptions extends CursorOptions, ConfirmOptions {
   readonly watch: PartitionWatch;

@@ -7,18 +7,18 @@
  * earlier ones would make the cost of every search grow with the log.
  */
 
-import { QuireError } from "../../../base/errors.js";
-import { logIndex, offset } from "../../../base/ids.js";
-import { KIB, MIB } from "../../../base/limits.js";
-import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
-import { EntryKind, type Replica } from "../../replica/replica-ports.js";
-import { ChunkDirectory } from "../compaction/chunk-directory.js";
-import { endOfFragment, type Fragment, fragmentOfFrame } from "../compaction/fragments.js";
-import { readChunk } from "../compaction/read-chunk.js";
-import type { RecordTimes } from "../formats/record-times.js";
-import { findState } from "../partition/partition-state.js";
-import { abortedOffsets, compactedOffset, earliestOffset } from "../readable-range.js";
-import { historyOf } from "../tiers/state/history-of.js";
+import { QuireError } from "../../../base/errors.ts";
+import { logIndex, offset } from "../../../base/ids.ts";
+import { KIB, MIB } from "../../../base/limits.ts";
+import { endOffsetOf, type Frame } from "../../../base/records/frame.ts";
+import { EntryKind, type Replica } from "../../replica/replica-ports.ts";
+import { ChunkDirectory } from "../compaction/chunk-directory.ts";
+import { endOfFragment, type Fragment, fragmentOfFrame } from "../compaction/fragments.ts";
+import { readChunk } from "../compaction/read-chunk.ts";
+import type { RecordTimes } from "../formats/record-times.ts";
+import { findState } from "../partition/partition-state.ts";
+import { abortedOffsets, compactedOffset, earliestOffset } from "../readable-range.ts";
+import { historyOf } from "../tiers/state/history-of.ts";
 
 /**
  * How far a search reads back from its latest result, in uncompressed bytes. The second size applies once it has met an

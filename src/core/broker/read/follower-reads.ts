@@ -1,11 +1,11 @@
 /** Decides which replica serves a reader that names its rack. The data plane's README has the rules. */
-import { features, supports } from "../../../base/feature-level.js";
-import type { NodeId, Offset, ReplicaSetId } from "../../../base/ids.js";
-import type { ClusterView, PartitionInfo } from "../../cluster/view.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { DataPlane, FetchTarget, ReadTarget } from "../data-plane-port.js";
-import type { ServedPartition, ServedPartitions } from "../partition/served-partitions.js";
-import { earliestOffset, offsetRange } from "../readable-range.js";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { NodeId, Offset, ReplicaSetId } from "../../../base/ids.ts";
+import type { ClusterView, PartitionInfo } from "../../cluster/view.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { DataPlane, FetchTarget, ReadTarget } from "../data-plane-port.ts";
+import type { ServedPartition, ServedPartitions } from "../partition/served-partitions.ts";
+import { earliestOffset, offsetRange } from "../readable-range.ts";
 
 /**
  * Returns the partition if this broker serves a read at `offset` as a follower. The offset may be beyond the high

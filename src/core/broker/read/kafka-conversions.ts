@@ -1,14 +1,14 @@
-import { crc32 } from "../../../base/algorithms/crc32.js";
-import { QuireError, toRefusal } from "../../../base/errors.js";
-import { offset } from "../../../base/ids.js";
-import { KIB, limits, MIB } from "../../../base/limits.js";
-import type { Clock } from "../../../base/ports.js";
-import { ConversionCache } from "../../../base/records/conversion-cache.js";
-import { BodyFormat, endOffsetOf, type Frame, isCompressed } from "../../../base/records/frame.js";
-import { kafkaCompressionOf } from "../../../base/records/kafka-batch.js";
-import { Compression, type RecordBatchHeader } from "../../../base/records/record-batch.js";
-import type { ReadTarget } from "../data-plane-port.js";
-import type { RecordCodec } from "../formats/record-codec.js";
+import { crc32 } from "../../../base/algorithms/crc32.ts";
+import { QuireError, toRefusal } from "../../../base/errors.ts";
+import { offset } from "../../../base/ids.ts";
+import { KIB, limits, MIB } from "../../../base/limits.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { ConversionCache } from "../../../base/records/conversion-cache.ts";
+import { BodyFormat, endOffsetOf, type Frame, isCompressed } from "../../../base/records/frame.ts";
+import { kafkaCompressionOf } from "../../../base/records/kafka-batch.ts";
+import { Compression, type RecordBatchHeader } from "../../../base/records/record-batch.ts";
+import type { ReadTarget } from "../data-plane-port.ts";
+import type { RecordCodec } from "../formats/record-codec.ts";
 
 const CACHE_BYTES = 16 * MIB;
 /**

@@ -1,16 +1,16 @@
-import { unreachable } from "../../../base/assert.js";
-import { indexPlus, type NodeId, type Offset, offset, type Term } from "../../../base/ids.js";
-import { MIB } from "../../../base/limits.js";
-import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
-import type { TopicPartition } from "../../cluster/view.js";
-import { EntryKind, type Replica } from "../../replica/replica-ports.js";
-import { ChunkDirectory } from "../compaction/chunk-directory.js";
-import { type Fragment, fragmentOfFrame } from "../compaction/fragments.js";
-import { findFragment } from "../compaction/read-chunk.js";
-import type { ConfirmedRange, Position, ReadTarget, TimeFrom } from "../data-plane-port.js";
-import type { RecordTimes } from "../formats/record-times.js";
-import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
-import { findState } from "../partition/partition-state.js";
+import { unreachable } from "../../../base/assert.ts";
+import { indexPlus, type NodeId, type Offset, offset, type Term } from "../../../base/ids.ts";
+import { MIB } from "../../../base/limits.ts";
+import { endOffsetOf, type Frame } from "../../../base/records/frame.ts";
+import type { TopicPartition } from "../../cluster/view.ts";
+import { EntryKind, type Replica } from "../../replica/replica-ports.ts";
+import { ChunkDirectory } from "../compaction/chunk-directory.ts";
+import { type Fragment, fragmentOfFrame } from "../compaction/fragments.ts";
+import { findFragment } from "../compaction/read-chunk.ts";
+import type { ConfirmedRange, Position, ReadTarget, TimeFrom } from "../data-plane-port.ts";
+import type { RecordTimes } from "../formats/record-times.ts";
+import { type ConfirmOptions, confirm } from "../partition/confirm-read.ts";
+import { findState } from "../partition/partition-state.ts";
 import {
   abortedOffsets,
   checkInRange,
@@ -18,12 +18,12 @@ import {
   earliestOffset,
   offsetRange,
   readableOffset,
-} from "../readable-range.js";
-import { historyOf } from "../tiers/state/history-of.js";
-import { localStartOf, storedParts } from "../tiers/state/needs.js";
-import { findUnderstatedBatch, type TimeSearch, throwIfCancelled } from "./find-understated-batch.js";
-import { followedAt } from "./follower-reads.js";
-import { whileServed } from "./while-served.js";
+} from "../readable-range.ts";
+import { historyOf } from "../tiers/state/history-of.ts";
+import { localStartOf, storedParts } from "../tiers/state/needs.ts";
+import { findUnderstatedBatch, type TimeSearch, throwIfCancelled } from "./find-understated-batch.ts";
+import { followedAt } from "./follower-reads.ts";
+import { whileServed } from "./while-served.ts";
 
 export interface ListOptions extends ConfirmOptions {
   readonly times: RecordTimes;

@@ -1,15 +1,15 @@
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import type { Offset, ReplicaSetId } from "../../../base/ids.js";
-import type { Clock, Timer } from "../../../base/ports.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { FetchResult, PartitionReader, ReadTarget } from "../data-plane-port.js";
-import { type ConfirmOptions, withConfirmedRange } from "../partition/confirm-read.js";
-import type { PartitionWatch } from "../partition/partition-watch.js";
-import { bytesOf, Cursor, type CursorOptions } from "./cursor.js";
-import { fetchResult } from "./fetch.js";
-import { followedAt } from "./follower-reads.js";
-import { StoreWait } from "./store-wait.js";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { Offset, ReplicaSetId } from "../../../base/ids.ts";
+import type { Clock, Timer } from "../../../base/ports.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { FetchResult, PartitionReader, ReadTarget } from "../data-plane-port.ts";
+import { type ConfirmOptions, withConfirmedRange } from "../partition/confirm-read.ts";
+import type { PartitionWatch } from "../partition/partition-watch.ts";
+import { bytesOf, Cursor, type CursorOptions } from "./cursor.ts";
+import { fetchResult } from "./fetch.ts";
+import { followedAt } from "./follower-reads.ts";
+import { StoreWait } from "./store-wait.ts";
 
 export interface ReaderOptions extends CursorOptions, ConfirmOptions {
   readonly watch: PartitionWatch;

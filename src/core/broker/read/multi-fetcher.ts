@@ -1,15 +1,15 @@
-import { assert, InvariantError } from "../../../base/assert.js";
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import type { Frame } from "../../../base/records/frame.js";
-import { frameBytes } from "../../../base/records/frame-codec.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { FetchedPartition, FetchTarget, MultiFetch, MultiFetcher } from "../data-plane-port.js";
-import { withConfirmedRange } from "../partition/confirm-read.js";
-import { offsetRange } from "../readable-range.js";
-import { Cursor } from "./cursor.js";
-import type { FetchOptions } from "./fetch.js";
-import { followedAt } from "./follower-reads.js";
-import { StoreWait } from "./store-wait.js";
+import { assert, InvariantError } from "../../../base/assert.ts";
+import { QuireError, toQuireError } from "../../../base/errors.ts";
+import type { Frame } from "../../../base/records/frame.ts";
+import { frameBytes } from "../../../base/records/frame-codec.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { FetchedPartition, FetchTarget, MultiFetch, MultiFetcher } from "../data-plane-port.ts";
+import { withConfirmedRange } from "../partition/confirm-read.ts";
+import { offsetRange } from "../readable-range.ts";
+import { Cursor } from "./cursor.ts";
+import type { FetchOptions } from "./fetch.ts";
+import { followedAt } from "./follower-reads.ts";
+import { StoreWait } from "./store-wait.ts";
 
 /** One partition during one fetch. */
 interface Part {

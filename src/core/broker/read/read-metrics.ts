@@ -1,8 +1,8 @@
-import { RackBytes } from "../../../base/metrics/rack-bytes.js";
-import type { Clock, ClusterTime, Histogram, Metrics } from "../../../base/ports.js";
-import type { Frame } from "../../../base/records/frame.js";
-import type { ClusterView } from "../../cluster/view.js";
-import type { Replica } from "../../replica/replica-ports.js";
+import { RackBytes } from "../../../base/metrics/rack-bytes.ts";
+import type { Clock, ClusterTime, Histogram, Metrics } from "../../../base/ports.ts";
+import type { Frame } from "../../../base/records/frame.ts";
+import type { ClusterView } from "../../cluster/view.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
 
 interface ReadMetricsOptions {
   readonly view: ClusterView;

@@ -1,7 +1,7 @@
-import { MIB } from "../../../base/limits.js";
-import type { Clock } from "../../../base/ports.js";
-import { CatchUpPace } from "../../../base/scheduler/catch-up-pace.js";
-import type { BackgroundLane } from "../../../base/scheduler/scheduler.js";
+import { MIB } from "../../../base/limits.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { CatchUpPace } from "../../../base/scheduler/catch-up-pace.ts";
+import type { BackgroundLane } from "../../../base/scheduler/scheduler.ts";
 
 /**
  * The lowest pace is the higher of `BYTES_PER_SECOND_MIN` and the committed bytes per second × `WRITTEN_TIMES_MIN` ×

@@ -1,15 +1,15 @@
-import { crc32 } from "../../../base/algorithms/crc32.js";
-import { QuireError, toRefusal } from "../../../base/errors.js";
-import type { RecordMatcher } from "../../../base/filters/compile-filter.js";
-import { type Offset, offset } from "../../../base/ids.js";
-import { filterLimits, KIB, MIB } from "../../../base/limits.js";
-import type { Clock } from "../../../base/ports.js";
-import { ConversionCache } from "../../../base/records/conversion-cache.js";
-import { BodyFormat, endOffsetOf, type Frame, hasPlainBody } from "../../../base/records/frame.js";
-import { frameBytes } from "../../../base/records/frame-codec.js";
-import { Compression } from "../../../base/records/record-batch.js";
-import type { ClientLane, Scheduler } from "../../../base/scheduler/scheduler.js";
-import type { RecordCodec } from "../formats/record-codec.js";
+import { crc32 } from "../../../base/algorithms/crc32.ts";
+import { QuireError, toRefusal } from "../../../base/errors.ts";
+import type { RecordMatcher } from "../../../base/filters/compile-filter.ts";
+import { type Offset, offset } from "../../../base/ids.ts";
+import { filterLimits, KIB, MIB } from "../../../base/limits.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { ConversionCache } from "../../../base/records/conversion-cache.ts";
+import { BodyFormat, endOffsetOf, type Frame, hasPlainBody } from "../../../base/records/frame.ts";
+import { frameBytes } from "../../../base/records/frame-codec.ts";
+import { Compression } from "../../../base/records/record-batch.ts";
+import type { ClientLane, Scheduler } from "../../../base/scheduler/scheduler.ts";
+import type { RecordCodec } from "../formats/record-codec.ts";
 
 const CACHE_BYTES = 16 * MIB;
 /**

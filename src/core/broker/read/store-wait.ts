@@ -1,5 +1,5 @@
-import type { Clock } from "../../../base/ports.js";
-import { isStoreError } from "../tiers/state/is-store-error.js";
+import type { Clock } from "../../../base/ports.ts";
+import { isStoreError } from "../tiers/state/is-store-error.ts";
 
 /** Ends a read whose entries are on their way from the object store. */
 export const STORE_PENDING = new Error("the read waits for the object store");

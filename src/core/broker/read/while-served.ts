@@ -1,4 +1,4 @@
-import type { Deadlines, Expiring } from "../partition/deadlines.js";
+import type { Deadlines, Expiring } from "../partition/deadlines.ts";
 
 /** A healthy disk answers before the first check. */
 const CHECK_INTERVAL_MS = 200;

@@ -1,4 +1,4 @@
-import type { SegmentInfo } from "../../storage/log.js";
+import type { SegmentInfo } from "../../storage/log.ts";
 
 export interface Retention {
   /**

@@ -1,15 +1,15 @@
-import { QuireError } from "../../../base/errors.js";
-import { type Offset, offset as toOffset } from "../../../base/ids.js";
-import type { TopicPartition } from "../../cluster/view.js";
-import { EntryKind } from "../../replica/replica-ports.js";
-import { encodeTrimEntry } from "../formats/trim-entry.js";
-import type { Deadlines } from "../partition/deadlines.js";
-import type { LeaderParts } from "../partition/leader-parts.js";
-import { findState } from "../partition/partition-state.js";
-import type { ServedPartitions } from "../partition/served-partitions.js";
-import type { LocalQueues } from "../queues/local-queues.js";
-import { earliestOffset } from "../readable-range.js";
-import { OpenTransactions } from "../transactions/participant/open-transactions.js";
+import { QuireError } from "../../../base/errors.ts";
+import { type Offset, offset as toOffset } from "../../../base/ids.ts";
+import type { TopicPartition } from "../../cluster/view.ts";
+import { EntryKind } from "../../replica/replica-ports.ts";
+import { encodeTrimEntry } from "../formats/trim-entry.ts";
+import type { Deadlines } from "../partition/deadlines.ts";
+import type { LeaderParts } from "../partition/leader-parts.ts";
+import { findState } from "../partition/partition-state.ts";
+import type { ServedPartitions } from "../partition/served-partitions.ts";
+import type { LocalQueues } from "../queues/local-queues.ts";
+import { earliestOffset } from "../readable-range.ts";
+import { OpenTransactions } from "../transactions/participant/open-transactions.ts";
 
 export interface TrimOptions {
   readonly partitions: ServedPartitions;

@@ -1,24 +1,24 @@
-import { QuireError } from "../../../base/errors.js";
-import type { Timer } from "../../../base/ports.js";
-import type { BackgroundLane } from "../../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
-import type { Replica, WatchedReplicas } from "../../replica/replica-ports.js";
-import { DueReplicas } from "../partition/due-replicas.js";
-import { findState } from "../partition/partition-state.js";
-import { ReadOnlyReplica } from "./attach/read-only-replica.js";
-import { RecoveredReplica } from "./attach/recovered-replica.js";
-import { partitionFolder } from "./objects/object-names.js";
-import { Pages } from "./objects/pages.js";
-import type { OwnerServices } from "./owner/claims.js";
-import { type HistoryParts, TieredHistory } from "./read/history.js";
-import { ObjectReader } from "./read/object-reader.js";
-import type { History } from "./state/history-of.js";
-import { TierState } from "./state/tier-state.js";
-import { StoreKeeper } from "./store-keeper.js";
-import type { TierReport } from "./tiers-port.js";
-import type { TierServices } from "./upload/tier-services.js";
-import { TieredReplica } from "./upload/tiered-replica.js";
-import { Transfers } from "./upload/transfers.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { Timer } from "../../../base/ports.ts";
+import type { BackgroundLane } from "../../../base/scheduler/scheduler.ts";
+import { runSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.ts";
+import type { Replica, WatchedReplicas } from "../../replica/replica-ports.ts";
+import { DueReplicas } from "../partition/due-replicas.ts";
+import { findState } from "../partition/partition-state.ts";
+import { ReadOnlyReplica } from "./attach/read-only-replica.ts";
+import { RecoveredReplica } from "./attach/recovered-replica.ts";
+import { partitionFolder } from "./objects/object-names.ts";
+import { Pages } from "./objects/pages.ts";
+import type { OwnerServices } from "./owner/claims.ts";
+import { type HistoryParts, TieredHistory } from "./read/history.ts";
+import { ObjectReader } from "./read/object-reader.ts";
+import type { History } from "./state/history-of.ts";
+import { TierState } from "./state/tier-state.ts";
+import { StoreKeeper } from "./store-keeper.ts";
+import type { TierReport } from "./tiers-port.ts";
+import type { TierServices } from "./upload/tier-services.ts";
+import { TieredReplica } from "./upload/tiered-replica.ts";
+import { Transfers } from "./upload/transfers.ts";
 
 export interface LocalTiersOptions
   extends OwnerServices,

@@ -1,15 +1,15 @@
-import { QuireError } from "../../../base/errors.js";
-import { StoreFailures } from "../../../base/store-failures.js";
-import type { StoreAdmin } from "../../../base/topics/stored-topics.js";
-import { storeAdmin } from "./attach/attach-topics.js";
-import { newestManifest } from "./attach/find-manifests.js";
-import { seedOf } from "./attach/seed.js";
-import { partitionFolder } from "./objects/object-names.js";
-import { Claimant } from "./owner/claimant.js";
-import { type OwnerServices, refusalOf } from "./owner/claims.js";
-import { HeldClaim } from "./owner/held-claim.js";
-import { TopicPurge } from "./owner/topic-purge.js";
-import { RetriedTask } from "./upload/retried-task.js";
+import { QuireError } from "../../../base/errors.ts";
+import { StoreFailures } from "../../../base/store-failures.ts";
+import type { StoreAdmin } from "../../../base/topics/stored-topics.ts";
+import { storeAdmin } from "./attach/attach-topics.ts";
+import { newestManifest } from "./attach/find-manifests.ts";
+import { seedOf } from "./attach/seed.ts";
+import { partitionFolder } from "./objects/object-names.ts";
+import { Claimant } from "./owner/claimant.ts";
+import { type OwnerServices, refusalOf } from "./owner/claims.ts";
+import { HeldClaim } from "./owner/held-claim.ts";
+import { TopicPurge } from "./owner/topic-purge.ts";
+import { RetriedTask } from "./upload/retried-task.ts";
 
 /** The work on the store that belongs to no partition's leader. All but `claim` is for the controller. */
 export class StoreKeeper {

@@ -1,4 +1,4 @@
-import { KIB, MIB } from "../../../base/limits.js";
+import { KIB, MIB } from "../../../base/limits.ts";
 
 /**
  * The cluster's object store. Every call ends within a time limit. A failed `put` or `delete` may still take effect, at

@@ -1,5 +1,5 @@
-import { QuireError } from "../../../base/errors.js";
-import type { ProduceRequest } from "../data-plane-port.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { ProduceRequest } from "../data-plane-port.ts";
 
 /** Checks the rules for a batch of a transaction. @throws QuireError INVALID_FIELD */
 export function checkTransactional({ batch, acks }: ProduceRequest): void {

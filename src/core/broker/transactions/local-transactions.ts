@@ -1,32 +1,32 @@
-import { unreachable } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
-import { featureRefusal, metadataBehind, metadataNotRead } from "../../../base/refusals.js";
-import type { Scheduler } from "../../../base/scheduler/scheduler.js";
-import { COORDINATOR_TOPIC, coordinatorOf } from "../../../base/topics/coordinator-topic.js";
-import type { TopicPartition } from "../../cluster/view.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { KafkaCoordinator } from "../kafka-transactions/kafka-coordinator.js";
-import { TransactionalIds } from "../kafka-transactions/transactional-ids.js";
-import { findState } from "../partition/partition-state.js";
-import { Coordinator } from "./coordinator/coordinator.js";
-import { CoordinatorState } from "./coordinator/coordinator-state.js";
-import { MarkerSender } from "./coordinator/marker-sender.js";
-import { mergeTransactions } from "./merge-transactions.js";
-import { type ActiveProducer, activeProducers, type ProducerQuery } from "./participant/active-producers.js";
-import { HoldTimes } from "./participant/hold-times.js";
-import { type HoldUp, holdUpOf, longestByTopic } from "./participant/hold-ups.js";
-import { OpenTransactions } from "./participant/open-transactions.js";
-import { OpenWatch } from "./participant/open-watch.js";
-import { Participant, type ParticipantServices } from "./participant/participant.js";
+import { unreachable } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import { featureRefusal, metadataBehind, metadataNotRead } from "../../../base/refusals.ts";
+import type { Scheduler } from "../../../base/scheduler/scheduler.ts";
+import { COORDINATOR_TOPIC, coordinatorOf } from "../../../base/topics/coordinator-topic.ts";
+import type { TopicPartition } from "../../cluster/view.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { KafkaCoordinator } from "../kafka-transactions/kafka-coordinator.ts";
+import { TransactionalIds } from "../kafka-transactions/transactional-ids.ts";
+import { findState } from "../partition/partition-state.ts";
+import { Coordinator } from "./coordinator/coordinator.ts";
+import { CoordinatorState } from "./coordinator/coordinator-state.ts";
+import { MarkerSender } from "./coordinator/marker-sender.ts";
+import { mergeTransactions } from "./merge-transactions.ts";
+import { type ActiveProducer, activeProducers, type ProducerQuery } from "./participant/active-producers.ts";
+import { HoldTimes } from "./participant/hold-times.ts";
+import { type HoldUp, holdUpOf, longestByTopic } from "./participant/hold-ups.ts";
+import { OpenTransactions } from "./participant/open-transactions.ts";
+import { OpenWatch } from "./participant/open-watch.ts";
+import { Participant, type ParticipantServices } from "./participant/participant.ts";
 import type {
   ReportedTransaction,
   RequestKind,
   TransactionAnswer,
   TransactionReport,
   TransactionRequest,
-} from "./transactions-port.js";
+} from "./transactions-port.ts";
 
 /** The participants and the coordinators among the partitions that this broker leads. */
 export class LocalTransactions {

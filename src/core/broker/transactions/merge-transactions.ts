@@ -1,6 +1,6 @@
-import { transactionLimits } from "../../../base/limits.js";
-import { transactionName } from "../../../base/transaction-id.js";
-import type { ReportedTransaction } from "./transactions-port.js";
+import { transactionLimits } from "../../../base/limits.ts";
+import { transactionName } from "../../../base/transaction-id.ts";
+import type { ReportedTransaction } from "./transactions-port.ts";
 
 const PARTITIONS_NAMED_MAX = 20;
 

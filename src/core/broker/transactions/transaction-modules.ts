@@ -1,10 +1,10 @@
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import { IdExpiry } from "../kafka-transactions/id-expiry.js";
-import { TransactionalIds } from "../kafka-transactions/transactional-ids.js";
-import { housekeepingMs, type PartitionModule } from "../partition/partition-module.js";
-import { CoordinatorState } from "./coordinator/coordinator-state.js";
-import { AbortedOffsets } from "./participant/aborted-offsets.js";
-import { OpenTransactions } from "./participant/open-transactions.js";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import { IdExpiry } from "../kafka-transactions/id-expiry.ts";
+import { TransactionalIds } from "../kafka-transactions/transactional-ids.ts";
+import { housekeepingMs, type PartitionModule } from "../partition/partition-module.ts";
+import { CoordinatorState } from "./coordinator/coordinator-state.ts";
+import { AbortedOffsets } from "./participant/aborted-offsets.ts";
+import { OpenTransactions } from "./participant/open-transactions.ts";
 
 /**
  * `LocalTransactions` manages the partitions that this broker leads. The section of open transactions must follow those

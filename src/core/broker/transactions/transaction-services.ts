@@ -1,10 +1,10 @@
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { Clock, ClusterTime, Metrics } from "../../../base/ports.js";
-import type { ClusterView } from "../../cluster/view.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { Deadlines } from "../partition/deadlines.js";
-import type { ServedPartitions } from "../partition/served-partitions.js";
-import type { AskLeaders } from "./transactions-port.js";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { Clock, ClusterTime, Metrics } from "../../../base/ports.ts";
+import type { ClusterView } from "../../cluster/view.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { Deadlines } from "../partition/deadlines.ts";
+import type { ServedPartitions } from "../partition/served-partitions.ts";
+import type { AskLeaders } from "./transactions-port.ts";
 
 export interface TransactionOptions {
   /**

@@ -3,12 +3,12 @@
  * brokers as JSON. All can be repeated.
  */
 
-import type { QuireError } from "../../../base/errors.js";
-import type { Term } from "../../../base/ids.js";
-import type { EncodedResults } from "../../../base/queues/job-results.js";
-import type { TransactionId } from "../../../base/transaction-id.js";
-import type { TopicPartition } from "../../cluster/view.js";
-import type { KafkaWriter } from "../kafka-transactions/id-steps.js";
+import type { QuireError } from "../../../base/errors.ts";
+import type { Term } from "../../../base/ids.ts";
+import type { EncodedResults } from "../../../base/queues/job-results.ts";
+import type { TransactionId } from "../../../base/transaction-id.ts";
+import type { TopicPartition } from "../../cluster/view.ts";
+import type { KafkaWriter } from "../kafka-transactions/id-steps.ts";
 
 /** An instance of a named producer: the id of the name, and the first epoch of the instance. */
 export interface NamedInstance {

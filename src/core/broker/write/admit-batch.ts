@@ -1,30 +1,30 @@
 /** The checks that decide whether a leader appends a batch, answers a retry, or refuses the batch. */
 
-import { InvariantError } from "../../../base/assert.js";
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import { limits } from "../../../base/limits.js";
-import { Compression, type RecordBatchHeader } from "../../../base/records/record-batch.js";
-import { metadataNotRead } from "../../../base/refusals.js";
-import { compactionOf } from "../../../base/topics/cleanup.js";
-import { filledBatchBytesOf, isLarge, sizeLimitsOf } from "../../../base/topics/size-limits.js";
-import type { TopicSettings } from "../../cluster/view.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import { checkKeys } from "../compaction/check-keys.js";
-import type { OfferedBatch, PreparedRequest, ProduceRequest } from "../data-plane-port.js";
-import { largestTimestampMs } from "../formats/record-times.js";
-import { fenceRefusal } from "../growth/fence-refusal.js";
-import type { BatchMerger } from "../merge/batch-merger.js";
-import type { PacedRounds } from "../merge/paced-rounds.js";
-import { Part } from "../merge/part.js";
-import { type Admission, SequenceCheck } from "../producers/sequence-check.js";
-import type { IndexedBatch, JobIntake } from "../queues/leader/job-intake.js";
-import type { Reservation } from "../queues/queues-port.js";
-import { checkNoFlows, checkTransactional } from "../transactions/check-transactional.js";
-import type { AdmittedTransaction } from "../transactions/transactions-port.js";
-import { checkBatch, checkOnlyValuesLarge, omitsLargestTimestamp } from "./check-batch.js";
-import { checkRoom } from "./check-room.js";
-import type { ProduceOptions } from "./produce-options.js";
-import { changesOrder } from "./subscribers.js";
+import { InvariantError } from "../../../base/assert.ts";
+import { QuireError, toQuireError } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
+import { Compression, type RecordBatchHeader } from "../../../base/records/record-batch.ts";
+import { metadataNotRead } from "../../../base/refusals.ts";
+import { compactionOf } from "../../../base/topics/cleanup.ts";
+import { filledBatchBytesOf, isLarge, sizeLimitsOf } from "../../../base/topics/size-limits.ts";
+import type { TopicSettings } from "../../cluster/view.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import { checkKeys } from "../compaction/check-keys.ts";
+import type { OfferedBatch, PreparedRequest, ProduceRequest } from "../data-plane-port.ts";
+import { largestTimestampMs } from "../formats/record-times.ts";
+import { fenceRefusal } from "../growth/fence-refusal.ts";
+import type { BatchMerger } from "../merge/batch-merger.ts";
+import type { PacedRounds } from "../merge/paced-rounds.ts";
+import { Part } from "../merge/part.ts";
+import { type Admission, SequenceCheck } from "../producers/sequence-check.ts";
+import type { IndexedBatch, JobIntake } from "../queues/leader/job-intake.ts";
+import type { Reservation } from "../queues/queues-port.ts";
+import { checkNoFlows, checkTransactional } from "../transactions/check-transactional.ts";
+import type { AdmittedTransaction } from "../transactions/transactions-port.ts";
+import { checkBatch, checkOnlyValuesLarge, omitsLargestTimestamp } from "./check-batch.ts";
+import { checkRoom } from "./check-room.ts";
+import type { ProduceOptions } from "./produce-options.ts";
+import { changesOrder } from "./subscribers.ts";
 
 type RuledRequest = PreparedRequest & { readonly refusalIfNew?: QuireError };
 

@@ -1,18 +1,18 @@
-import { Slots, withSlot } from "../../../base/algorithms/slots.js";
-import { QuireError } from "../../../base/errors.js";
-import type { Offset, Term } from "../../../base/ids.js";
-import type { ClusterTime } from "../../../base/ports.js";
-import { Compression } from "../../../base/records/record-batch.js";
-import { usesAppendTime } from "../../../base/topics/topic-settings.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { FetchRequest, FetchResult, OfferedBatch, PreparedRequest, ProduceRequest } from "../data-plane-port.js";
-import type { RecordCodec } from "../formats/record-codec.js";
-import type { AdmittedTransaction } from "../transactions/transactions-port.js";
-import { checkForTopic, refuseBatch } from "./admit-batch.js";
-import { BatchWaitlists } from "./batch-waitlists.js";
-import type { Done } from "./pending-produce.js";
-import { produce } from "./produce.js";
-import type { ProduceOptions } from "./produce-options.js";
+import { Slots, withSlot } from "../../../base/algorithms/slots.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { Offset, Term } from "../../../base/ids.ts";
+import type { ClusterTime } from "../../../base/ports.ts";
+import { Compression } from "../../../base/records/record-batch.ts";
+import { usesAppendTime } from "../../../base/topics/topic-settings.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { FetchRequest, FetchResult, OfferedBatch, PreparedRequest, ProduceRequest } from "../data-plane-port.ts";
+import type { RecordCodec } from "../formats/record-codec.ts";
+import type { AdmittedTransaction } from "../transactions/transactions-port.ts";
+import { checkForTopic, refuseBatch } from "./admit-batch.ts";
+import { BatchWaitlists } from "./batch-waitlists.ts";
+import type { Done } from "./pending-produce.ts";
+import { produce } from "./produce.ts";
+import type { ProduceOptions } from "./produce-options.ts";
 
 /** The number of batches that are unpacked at a time, and of those that are read for retries. */
 const AT_ONCE_MAX = 2;

@@ -1,9 +1,9 @@
-import { QuireError } from "../../../base/errors.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { ProduceRequest } from "../data-plane-port.js";
-import { refuseBatch } from "./admit-batch.js";
-import type { Done } from "./pending-produce.js";
-import type { ProduceOptions } from "./produce-options.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { ProduceRequest } from "../data-plane-port.ts";
+import { refuseBatch } from "./admit-batch.ts";
+import type { Done } from "./pending-produce.ts";
+import type { ProduceOptions } from "./produce-options.ts";
 
 /**
  * The batches of one producer id in one partition that wait for their own preparation, or for that of an earlier one.

@@ -1,11 +1,11 @@
-import { crc32 } from "../../../base/algorithms/crc32.js";
-import { QuireError, type Reason } from "../../../base/errors.js";
-import { limits } from "../../../base/limits.js";
-import { Compression, type CompressionCode, type RecordBatchHeader } from "../../../base/records/record-batch.js";
-import { walkRecords } from "../../../base/records/records-walk.js";
-import { LARGE_RECORD_REMEDY, type SizeLimits } from "../../../base/topics/size-limits.js";
-import type { OfferedBatch } from "../data-plane-port.js";
-import { bytesBesideValue, type RecordCursor } from "../formats/record-codec.js";
+import { crc32 } from "../../../base/algorithms/crc32.ts";
+import { QuireError, type Reason } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
+import { Compression, type CompressionCode, type RecordBatchHeader } from "../../../base/records/record-batch.ts";
+import { walkRecords } from "../../../base/records/records-walk.ts";
+import { LARGE_RECORD_REMEDY, type SizeLimits } from "../../../base/topics/size-limits.ts";
+import type { OfferedBatch } from "../data-plane-port.ts";
+import { bytesBesideValue, type RecordCursor } from "../formats/record-codec.ts";
 
 /**
  * Checks a batch without decoding its records. Returns its header, completed with the fields that the client has

@@ -1,10 +1,10 @@
-import { describeDisk } from "../../../base/cluster/disk-health.js";
-import { QuireError } from "../../../base/errors.js";
-import type { NodeId } from "../../../base/ids.js";
-import { readOnlyTopic } from "../../../base/refusals.js";
-import { isOpen } from "../../../base/topics/growth.js";
-import type { ClusterView, TopicPartition } from "../../cluster/view.js";
-import type { Replica } from "../../replica/replica-ports.js";
+import { describeDisk } from "../../../base/cluster/disk-health.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { readOnlyTopic } from "../../../base/refusals.ts";
+import { isOpen } from "../../../base/topics/growth.ts";
+import type { ClusterView, TopicPartition } from "../../cluster/view.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
 
 export interface RoomOptions {
   readonly view: Pick<ClusterView, "self" | "topic">;

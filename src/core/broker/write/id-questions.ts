@@ -1,14 +1,14 @@
-import { QuireError } from "../../../base/errors.js";
-import type { Term } from "../../../base/ids.js";
-import { ancestorsOf } from "../../../base/topics/growth.js";
-import type { ProduceRequest } from "../data-plane-port.js";
-import type { InheritedIds } from "../queues/ids/inherited-ids.js";
-import type { QueuePartition } from "../queues/leader/queue-partition.js";
-import { refuseBatch } from "./admit-batch.js";
-import type { AppendTimes } from "./append-times.js";
-import { BatchWaitlists } from "./batch-waitlists.js";
-import type { Done } from "./pending-produce.js";
-import type { ProduceOptions } from "./produce-options.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { Term } from "../../../base/ids.ts";
+import { ancestorsOf } from "../../../base/topics/growth.ts";
+import type { ProduceRequest } from "../data-plane-port.ts";
+import type { InheritedIds } from "../queues/ids/inherited-ids.ts";
+import type { QueuePartition } from "../queues/leader/queue-partition.ts";
+import { refuseBatch } from "./admit-batch.ts";
+import type { AppendTimes } from "./append-times.ts";
+import { BatchWaitlists } from "./batch-waitlists.ts";
+import type { Done } from "./pending-produce.ts";
+import type { ProduceOptions } from "./produce-options.ts";
 
 /**
  * The entrance for the batches of producers. In a partition with ancestors, a batch with job ids waits here until they

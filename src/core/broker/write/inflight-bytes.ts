@@ -1,7 +1,7 @@
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import type { Clock } from "../../../base/ports.js";
-import { isLarge } from "../../../base/topics/size-limits.js";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { isLarge } from "../../../base/topics/size-limits.ts";
 
 /** With the default limit, two of the largest batches are written at a time. */
 const LARGE_TIMES = 2;

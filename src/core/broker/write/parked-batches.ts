@@ -1,10 +1,10 @@
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import type { ReplicaSetId, Term } from "../../../base/ids.js";
-import { standsIn } from "../../cluster/shown-leader.js";
-import { untilUnparked } from "../../cluster/until-unparked.js";
-import type { ClusterView } from "../../cluster/view.js";
-import type { PreparedRequest, ProduceRequest, ProduceResult } from "../data-plane-port.js";
-import type { ProduceOptions } from "./produce-options.js";
+import { QuireError, toQuireError } from "../../../base/errors.ts";
+import type { ReplicaSetId, Term } from "../../../base/ids.ts";
+import { standsIn } from "../../cluster/shown-leader.ts";
+import { untilUnparked } from "../../cluster/until-unparked.ts";
+import type { ClusterView } from "../../cluster/view.ts";
+import type { PreparedRequest, ProduceRequest, ProduceResult } from "../data-plane-port.ts";
+import type { ProduceOptions } from "./produce-options.ts";
 
 type Done = (outcome: ProduceResult | Error) => void;
 type Next = { produce(request: PreparedRequest, done: Done): Term | undefined };

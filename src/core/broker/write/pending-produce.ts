@@ -1,16 +1,16 @@
 /** Follows an admitted batch until its producer has an answer. */
-import { QuireError } from "../../../base/errors.js";
-import { type Offset, offset, type Term } from "../../../base/ids.js";
-import type { Duplicate } from "../../../base/queues/job-options.js";
-import { BodyFormat } from "../../../base/records/frame.js";
-import { type Committed, EntryKind } from "../../replica/replica-ports.js";
-import type { PreparedRequest, ProduceResult } from "../data-plane-port.js";
-import type { AdmittedBatch } from "../merge/batch-merger.js";
-import type { Part } from "../merge/part.js";
-import type { Expiring, Slot } from "../partition/deadlines.js";
-import type { PendingBatch } from "../producers/sequence-check.js";
-import { type Admitted, noteRefusal } from "./admit-batch.js";
-import type { ProduceOptions } from "./produce-options.js";
+import { QuireError } from "../../../base/errors.ts";
+import { type Offset, offset, type Term } from "../../../base/ids.ts";
+import type { Duplicate } from "../../../base/queues/job-options.ts";
+import { BodyFormat } from "../../../base/records/frame.ts";
+import { type Committed, EntryKind } from "../../replica/replica-ports.ts";
+import type { PreparedRequest, ProduceResult } from "../data-plane-port.ts";
+import type { AdmittedBatch } from "../merge/batch-merger.ts";
+import type { Part } from "../merge/part.ts";
+import type { Expiring, Slot } from "../partition/deadlines.ts";
+import type { PendingBatch } from "../producers/sequence-check.ts";
+import { type Admitted, noteRefusal } from "./admit-batch.ts";
+import type { ProduceOptions } from "./produce-options.ts";
 
 export type Done = (outcome: ProduceResult | Error) => void;
 

@@ -1,4 +1,4 @@
-import { isLarge } from "../../../base/topics/size-limits.js";
+import { isLarge } from "../../../base/topics/size-limits.ts";
 
 /** The memory for batches of one class of size. `DataPlane` describes the members. */
 export interface ProduceAdmission {

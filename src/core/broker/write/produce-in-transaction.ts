@@ -1,10 +1,10 @@
-import { QuireError } from "../../../base/errors.js";
-import type { PreparedRequest, ProduceRequest, ProduceResult } from "../data-plane-port.js";
-import type { KafkaInstance, KafkaWriter } from "../kafka-transactions/id-steps.js";
-import type { Participant } from "../transactions/participant/participant.js";
-import { refuseBatch } from "./admit-batch.js";
-import type { AppendTimes } from "./append-times.js";
-import type { ProduceOptions } from "./produce-options.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { PreparedRequest, ProduceRequest, ProduceResult } from "../data-plane-port.ts";
+import type { KafkaInstance, KafkaWriter } from "../kafka-transactions/id-steps.ts";
+import type { Participant } from "../transactions/participant/participant.ts";
+import { refuseBatch } from "./admit-batch.ts";
+import type { AppendTimes } from "./append-times.ts";
+import type { ProduceOptions } from "./produce-options.ts";
 
 /**
  * Like `produce`, for a batch of a Kafka producer's transaction. The batch does not name its transaction, so it may

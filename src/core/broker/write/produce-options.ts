@@ -1,17 +1,17 @@
 /** What the steps of a produce request need from their broker. */
-import type { Clock, ClusterTime } from "../../../base/ports.js";
-import type { ClusterView } from "../../cluster/view.js";
-import type { RecordCodec } from "../formats/record-codec.js";
-import type { BatchMergers } from "../merge/batch-merger.js";
-import type { ConfirmOptions } from "../partition/confirm-read.js";
-import type { LeaderParts } from "../partition/leader-parts.js";
-import type { ModuleLeaderships } from "../partition/module-leaderships.js";
-import type { TrafficCounters } from "../partition/partition-traffic.js";
-import type { RefusedBatches } from "../producers/refused-batches.js";
-import type { LocalQueues } from "../queues/local-queues.js";
-import type { LocalTransactions } from "../transactions/local-transactions.js";
-import type { RoomOptions } from "./check-room.js";
-import type { InflightBytes } from "./inflight-bytes.js";
+import type { Clock, ClusterTime } from "../../../base/ports.ts";
+import type { ClusterView } from "../../cluster/view.ts";
+import type { RecordCodec } from "../formats/record-codec.ts";
+import type { BatchMergers } from "../merge/batch-merger.ts";
+import type { ConfirmOptions } from "../partition/confirm-read.ts";
+import type { LeaderParts } from "../partition/leader-parts.ts";
+import type { ModuleLeaderships } from "../partition/module-leaderships.ts";
+import type { TrafficCounters } from "../partition/partition-traffic.ts";
+import type { RefusedBatches } from "../producers/refused-batches.ts";
+import type { LocalQueues } from "../queues/local-queues.ts";
+import type { LocalTransactions } from "../transactions/local-transactions.ts";
+import type { RoomOptions } from "./check-room.ts";
+import type { InflightBytes } from "./inflight-bytes.ts";
 
 export interface ProduceOptions extends ConfirmOptions, RoomOptions {
   readonly view: Pick<ClusterView, "clusterId" | "featureLevel" | "ready" | "self" | "topic">;

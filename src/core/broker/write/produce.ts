@@ -1,12 +1,12 @@
-import { type QuireError, toQuireError } from "../../../base/errors.js";
-import type { Term } from "../../../base/ids.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import type { PreparedRequest, ProduceRequest } from "../data-plane-port.js";
-import { confirm } from "../partition/confirm-read.js";
-import type { AdmittedTransaction } from "../transactions/transactions-port.js";
-import { type Admitted, admit, noteRefusal, refuseBatch, withSubscriberRules } from "./admit-batch.js";
-import { type Done, PendingProduce, unconfirmed, withDuplicates } from "./pending-produce.js";
-import type { ProduceOptions } from "./produce-options.js";
+import { type QuireError, toQuireError } from "../../../base/errors.ts";
+import type { Term } from "../../../base/ids.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import type { PreparedRequest, ProduceRequest } from "../data-plane-port.ts";
+import { confirm } from "../partition/confirm-read.ts";
+import type { AdmittedTransaction } from "../transactions/transactions-port.ts";
+import { type Admitted, admit, noteRefusal, refuseBatch, withSubscriberRules } from "./admit-batch.ts";
+import { type Done, PendingProduce, unconfirmed, withDuplicates } from "./pending-produce.ts";
+import type { ProduceOptions } from "./produce-options.ts";
 
 /**
  * Checks the leadership, the batch, its sequence, disk space and memory, and then proposes the batch. If an idempotent

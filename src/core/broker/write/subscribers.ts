@@ -1,5 +1,5 @@
-import type { QuireError } from "../../../base/errors.js";
-import type { BatchJob, JobOptions } from "../../../base/queues/job-options.js";
+import type { QuireError } from "../../../base/errors.ts";
+import type { BatchJob, JobOptions } from "../../../base/queues/job-options.ts";
 
 export interface KeyedRecord {
   readonly topic: string;

@@ -1,17 +1,17 @@
-import { toQuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import type { Clock, Logger, Timer } from "../../../base/ports.js";
-import { formatBytes } from "../../../base/text/format.js";
-import { allTopics, presentTopicIds } from "../all-topics.js";
-import type { BalanceAdmin } from "../balance-info.js";
-import { brokersPerMachine } from "../failure-domains.js";
-import type { MovesAdmin } from "../move-info.js";
-import { hasStalledMove } from "../moves/stalled-move.js";
-import type { ClusterView, PartitionInfo } from "../view.js";
-import type { BalanceGoal, PlannedMove } from "./balance-types.js";
-import { type DiskLimits, type DiskUse, needsRelief, roomBytesOf } from "./disk-limits.js";
+import { toQuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import type { Clock, Logger, Timer } from "../../../base/ports.ts";
+import { formatBytes } from "../../../base/text/format.ts";
+import { allTopics, presentTopicIds } from "../all-topics.ts";
+import type { BalanceAdmin } from "../balance-info.ts";
+import { brokersPerMachine } from "../failure-domains.ts";
+import type { MovesAdmin } from "../move-info.ts";
+import { hasStalledMove } from "../moves/stalled-move.ts";
+import type { ClusterView, PartitionInfo } from "../view.ts";
+import type { BalanceGoal, PlannedMove } from "./balance-types.ts";
+import { type DiskLimits, type DiskUse, needsRelief, roomBytesOf } from "./disk-limits.ts";
 
 export interface AutoBalancerOptions {
   readonly view: Pick<

@@ -3,11 +3,11 @@
  * their aims. Every step lowers that cost, so the search ends, and never returns to an earlier draft. It moves one
  * replica at a time, and can miss a better placement for a few partitions of very different sizes.
  */
-import { closeness } from "../failure-domains.js";
-import type { Steps } from "./balance-types.js";
-import { Candidates } from "./candidates.js";
-import { crowdingChange, type Draft, type Holder, hadReplica, type Row } from "./draft.js";
-import { AIM, bytesExcess, bytesScale, countExcess, fairShares, type Share, TOLERANCE } from "./fair-shares.js";
+import { closeness } from "../failure-domains.ts";
+import type { Steps } from "./balance-types.ts";
+import { Candidates } from "./candidates.ts";
+import { crowdingChange, type Draft, type Holder, hadReplica, type Row } from "./draft.ts";
+import { AIM, bytesExcess, bytesScale, countExcess, fairShares, type Share, TOLERANCE } from "./fair-shares.ts";
 
 /** Limits the time of a plan. Usual clusters need fewer than ten sweeps. */
 const SWEEPS_MAX = 50;

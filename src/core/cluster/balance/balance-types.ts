@@ -1,7 +1,7 @@
 /** The input and the result of the planner. */
-import type { NodeId } from "../../../base/ids.js";
-import type { MoveRequest } from "../move-info.js";
-import type { TopicPartition } from "../view.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { MoveRequest } from "../move-info.ts";
+import type { TopicPartition } from "../view.ts";
 
 export interface BalanceBroker {
   readonly nodeId: NodeId;

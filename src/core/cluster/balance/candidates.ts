@@ -1,5 +1,5 @@
-import type { Holder } from "./draft.js";
-import type { Share } from "./fair-shares.js";
+import type { Holder } from "./draft.ts";
+import type { Share } from "./fair-shares.ts";
 
 /** With at most this many receivers, all of them are tried for each replica. */
 const ALL_MAX = 16;

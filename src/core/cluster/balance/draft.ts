@@ -1,6 +1,6 @@
-import type { NodeId } from "../../../base/ids.js";
-import { closeness, machineOf, rackKeyOf } from "../failure-domains.js";
-import type { BalanceInput, BalancePartition, PlannedMove, Steps } from "./balance-types.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { closeness, machineOf, rackKeyOf } from "../failure-domains.ts";
+import type { BalanceInput, BalancePartition, PlannedMove, Steps } from "./balance-types.ts";
 
 /** A broker with the load that it has in a draft. */
 export interface Holder {

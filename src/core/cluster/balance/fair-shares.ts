@@ -1,6 +1,6 @@
 /** The load that each broker should have, and how far it may differ from that. */
-import type { Steps } from "./balance-types.js";
-import type { Draft, Holder } from "./draft.js";
+import type { Steps } from "./balance-types.ts";
+import type { Draft, Holder } from "./draft.ts";
 
 /** A cluster is balanced while no broker differs from its share by more than this part. */
 export const TOLERANCE = 0.1;

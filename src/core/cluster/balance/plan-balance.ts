@@ -1,9 +1,9 @@
-import { unreachable } from "../../../base/assert.js";
-import { balanceReplicas } from "./balance-replicas.js";
-import type { BalanceGoal, BalanceInput, PlannedMove, Steps } from "./balance-types.js";
-import { Draft, type Holder, isChanged, type Row } from "./draft.js";
-import { AIM, countExcess, TOLERANCE } from "./fair-shares.js";
-import { relieveDisks } from "./relieve-disks.js";
+import { unreachable } from "../../../base/assert.ts";
+import { balanceReplicas } from "./balance-replicas.ts";
+import type { BalanceGoal, BalanceInput, PlannedMove, Steps } from "./balance-types.ts";
+import { Draft, type Holder, isChanged, type Row } from "./draft.ts";
+import { AIM, countExcess, TOLERANCE } from "./fair-shares.ts";
+import { relieveDisks } from "./relieve-disks.ts";
 
 /**
  * Returns the moves for a goal. Equal inputs give equal plans, and the cluster that results from a plan to rebalance

@@ -1,6 +1,6 @@
-import type { NodeId } from "../../../base/ids.js";
-import type { Steps } from "./balance-types.js";
-import { crowdingChange, type Draft, type Holder, type Row, sizeClass } from "./draft.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Steps } from "./balance-types.ts";
+import { crowdingChange, type Draft, type Holder, type Row, sizeClass } from "./draft.ts";
 
 /** Smaller replicas stay, because a disk that something else fills would otherwise lose all its replicas in vain. */
 const REPLICA_BYTES_MIN = 1_000_000;

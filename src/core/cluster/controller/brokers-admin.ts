@@ -1,25 +1,25 @@
-import { Slots } from "../../../base/algorithms/slots.js";
+import { Slots } from "../../../base/algorithms/slots.ts";
 import {
   encodeListeners,
   hasListeners,
   PROTOCOL_NAME,
   storedListeners,
-} from "../../../base/cluster/listener-addresses.js";
-import { QuireError } from "../../../base/errors.js";
-import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.js";
-import type { NodeId } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import { requireFeature } from "../../../base/refusals.js";
-import type { Sliced } from "../../../base/scheduler/sliced.js";
-import type { BrokerState, BrokersAdmin, RemovalOptions } from "../broker-info.js";
-import { checkDomainsStay, checkEnoughStay, checkSuccessor, unfitSuccessor } from "../metadata/check-leaving.js";
-import type { MoveRequest } from "../move-info.js";
-import { currentEvacuation, currentPlan } from "../moves/current-plan.js";
-import { planResumption, planSuccession, type Sizes } from "../moves/plan-evacuation.js";
-import type { BrokerInfo, BrokerRegistration, ClusterAdmin, ClusterView } from "../view.js";
-import type { ControllerOptions } from "./controller.js";
-import type { MetadataLeader } from "./metadata-leader.js";
-import { movesAdmin } from "./moves-admin.js";
+} from "../../../base/cluster/listener-addresses.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import type { Sliced } from "../../../base/scheduler/sliced.ts";
+import type { BrokerState, BrokersAdmin, RemovalOptions } from "../broker-info.ts";
+import { checkDomainsStay, checkEnoughStay, checkSuccessor, unfitSuccessor } from "../metadata/check-leaving.ts";
+import type { MoveRequest } from "../move-info.ts";
+import { currentEvacuation, currentPlan } from "../moves/current-plan.ts";
+import { planResumption, planSuccession, type Sizes } from "../moves/plan-evacuation.ts";
+import type { BrokerInfo, BrokerRegistration, ClusterAdmin, ClusterView } from "../view.ts";
+import type { ControllerOptions } from "./controller.ts";
+import type { MetadataLeader } from "./metadata-leader.ts";
+import { movesAdmin } from "./moves-admin.ts";
 
 type Options = Pick<
   ControllerOptions,

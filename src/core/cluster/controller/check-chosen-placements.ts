@@ -1,7 +1,7 @@
-import { QuireError } from "../../../base/errors.js";
-import type { NodeId } from "../../../base/ids.js";
-import { isLost } from "../lost-broker.js";
-import type { ClusterView } from "../view.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { isLost } from "../lost-broker.ts";
+import type { ClusterView } from "../view.ts";
 
 /**
  * Checks the brokers that a caller has chosen for new partitions.

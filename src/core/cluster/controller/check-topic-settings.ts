@@ -1,12 +1,12 @@
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { requireFeature } from "../../../base/refusals.js";
-import { eitherOf, isNumeric } from "../../../base/settings/setting-row.js";
-import { checkKafkaConfigs } from "../../../base/topics/kafka-configs.js";
-import { describeBounds, isWithin } from "../../../base/topics/number-bounds.js";
-import { turnsTieringOn } from "../../../base/topics/tiering.js";
-import { featuresOfSettings, type TopicSettingRow, topicSettingRows } from "../../../base/topics/topic-settings.js";
-import type { TopicSettings } from "../view.js";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import { eitherOf, isNumeric } from "../../../base/settings/setting-row.ts";
+import { checkKafkaConfigs } from "../../../base/topics/kafka-configs.ts";
+import { describeBounds, isWithin } from "../../../base/topics/number-bounds.ts";
+import { turnsTieringOn } from "../../../base/topics/tiering.ts";
+import { featuresOfSettings, type TopicSettingRow, topicSettingRows } from "../../../base/topics/topic-settings.ts";
+import type { TopicSettings } from "../view.ts";
 
 const ROWS = new Map<string, TopicSettingRow>(topicSettingRows.map((row) => [row.name, row]));
 

@@ -1,7 +1,7 @@
-import { checkGroupName, checkGroupNameAtLevel } from "../../../base/names.js";
-import type { GroupChange, GroupInfo, GroupsAdmin, GroupVersionAdmin } from "../group-info.js";
-import type { ControllerOptions } from "./controller.js";
-import type { MetadataLeader } from "./metadata-leader.js";
+import { checkGroupName, checkGroupNameAtLevel } from "../../../base/names.ts";
+import type { GroupChange, GroupInfo, GroupsAdmin, GroupVersionAdmin } from "../group-info.ts";
+import type { ControllerOptions } from "./controller.ts";
+import type { MetadataLeader } from "./metadata-leader.ts";
 
 /**
  * `GroupsAdmin` without the argument `before`. The controller does not need it, because its metadata contains the

@@ -1,13 +1,13 @@
-import { QuireError } from "../../../base/errors.js";
-import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../../base/ids.js";
-import { leaderUnknown, notLeader } from "../../../base/refusals.js";
-import { EntryKind, type Replica } from "../../replica/replica-ports.js";
-import { encodeCommand } from "../metadata/metadata-command.js";
-import type { Expectation } from "../metadata/metadata-machine.js";
-import type { CommandResult, MetadataCommand } from "../metadata/metadata-sections.js";
-import type { CommandOf, ResultOf, SectionKey } from "../metadata/section-key.js";
-import type { ClusterView } from "../view.js";
-import type { ControllerOptions } from "./controller.js";
+import { QuireError } from "../../../base/errors.ts";
+import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../../base/ids.ts";
+import { leaderUnknown, notLeader } from "../../../base/refusals.ts";
+import { EntryKind, type Replica } from "../../replica/replica-ports.ts";
+import { encodeCommand } from "../metadata/metadata-command.ts";
+import type { Expectation } from "../metadata/metadata-machine.ts";
+import type { CommandResult, MetadataCommand } from "../metadata/metadata-sections.ts";
+import type { CommandOf, ResultOf, SectionKey } from "../metadata/section-key.ts";
+import type { ClusterView } from "../view.ts";
+import type { ControllerOptions } from "./controller.ts";
 
 /**
  * Proposes commands for the cluster metadata if this broker leads it. The metadata cannot be changed in any other way.

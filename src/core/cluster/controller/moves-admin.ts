@@ -1,19 +1,19 @@
-import { QuireError } from "../../../base/errors.js";
-import { features } from "../../../base/feature-level.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
-import { KIB } from "../../../base/limits.js";
-import { partitionNotFound, requireFeature } from "../../../base/refusals.js";
-import { runSliced } from "../../../base/scheduler/sliced.js";
-import type { MoveTarget } from "../metadata/moves.js";
-import type { MoveRequest, MovesAdmin } from "../move-info.js";
-import { describeMove } from "../moves/describe-move.js";
-import { collectReports } from "../moves/move-report.js";
-import { evacuationObstacle } from "../moves/plan-evacuation.js";
-import { pausedRebuilds } from "../rebuild/paused-rebuilds.js";
-import type { TopicPartition } from "../view.js";
-import type { ControllerOptions } from "./controller.js";
-import type { MetadataLeader } from "./metadata-leader.js";
-import { topicOf } from "./topics-admin.js";
+import { QuireError } from "../../../base/errors.ts";
+import { features } from "../../../base/feature-level.ts";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import { KIB } from "../../../base/limits.ts";
+import { partitionNotFound, requireFeature } from "../../../base/refusals.ts";
+import { runSliced } from "../../../base/scheduler/sliced.ts";
+import type { MoveTarget } from "../metadata/moves.ts";
+import type { MoveRequest, MovesAdmin } from "../move-info.ts";
+import { describeMove } from "../moves/describe-move.ts";
+import { collectReports } from "../moves/move-report.ts";
+import { evacuationObstacle } from "../moves/plan-evacuation.ts";
+import { pausedRebuilds } from "../rebuild/paused-rebuilds.ts";
+import type { TopicPartition } from "../view.ts";
+import type { ControllerOptions } from "./controller.ts";
+import type { MetadataLeader } from "./metadata-leader.ts";
+import { topicOf } from "./topics-admin.ts";
 
 type Options = Pick<ControllerOptions, "view" | "machine" | "logger" | "reportMoves" | "hasRoom" | "scheduler">;
 

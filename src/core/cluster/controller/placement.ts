@@ -1,10 +1,10 @@
-import { QuireError } from "../../../base/errors.js";
-import type { NodeId } from "../../../base/ids.js";
-import { countMachines, countRacks, machineOf, rackKeyOf } from "../failure-domains.js";
-import { isLost } from "../lost-broker.js";
-import { type BrokerLoad, NO_LOAD } from "../metadata/replica-counts.js";
-import type { ClusterView } from "../view.js";
-import { type Domain, type Load, spreadLeaders, spreadReplicas } from "./spread.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { countMachines, countRacks, machineOf, rackKeyOf } from "../failure-domains.ts";
+import { isLost } from "../lost-broker.ts";
+import { type BrokerLoad, NO_LOAD } from "../metadata/replica-counts.ts";
+import type { ClusterView } from "../view.ts";
+import { type Domain, type Load, spreadLeaders, spreadReplicas } from "./spread.ts";
 
 /** A broker that may get replicas, with its present load. */
 export interface Candidate {

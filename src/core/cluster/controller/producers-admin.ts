@@ -1,9 +1,9 @@
-import { QuireError } from "../../../base/errors.js";
-import { limits } from "../../../base/limits.js";
-import { checkProducerName } from "../../../base/names.js";
-import type { ClusterAdmin } from "../view.js";
-import type { ControllerOptions } from "./controller.js";
-import type { MetadataLeader } from "./metadata-leader.js";
+import { QuireError } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
+import { checkProducerName } from "../../../base/names.ts";
+import type { ClusterAdmin } from "../view.ts";
+import type { ControllerOptions } from "./controller.ts";
+import type { MetadataLeader } from "./metadata-leader.ts";
 
 /**
  * The changes by which unused producer names expire. Callers must check that the cluster has feature level 4, because

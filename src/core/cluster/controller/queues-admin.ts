@@ -1,12 +1,12 @@
-import { features } from "../../../base/feature-level.js";
-import { checkQueueGroupNameAtLevel } from "../../../base/names.js";
-import { checkOwnedGroupChange, partInUse } from "../../../base/queues/served-queue-guards.js";
-import { requireFeature } from "../../../base/refusals.js";
-import { checkNotCompanion } from "../../../base/topics/companion-topic.js";
-import type { MetadataSections } from "../metadata/metadata-sections.js";
-import type { QueueCommand, QueuesAdmin } from "../queue-info.js";
-import type { ControllerOptions } from "./controller.js";
-import type { MetadataLeader } from "./metadata-leader.js";
+import { features } from "../../../base/feature-level.ts";
+import { checkQueueGroupNameAtLevel } from "../../../base/names.ts";
+import { checkOwnedGroupChange, partInUse } from "../../../base/queues/served-queue-guards.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import { checkNotCompanion } from "../../../base/topics/companion-topic.ts";
+import type { MetadataSections } from "../metadata/metadata-sections.ts";
+import type { QueueCommand, QueuesAdmin } from "../queue-info.ts";
+import type { ControllerOptions } from "./controller.ts";
+import type { MetadataLeader } from "./metadata-leader.ts";
 
 export const queuesAdmin = (
   leader: MetadataLeader,

@@ -1,6 +1,6 @@
-import type { LogIndex, NodeId, Term } from "../../../base/ids.js";
-import type { Member } from "../../replica/replica-ports.js";
-import type { MetadataLeader } from "./metadata-leader.js";
+import type { LogIndex, NodeId, Term } from "../../../base/ids.ts";
+import type { Member } from "../../replica/replica-ports.ts";
+import type { MetadataLeader } from "./metadata-leader.ts";
 
 export interface QuorumMember {
   readonly nodeId: NodeId;

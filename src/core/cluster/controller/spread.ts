@@ -4,8 +4,8 @@
  * semi-matching (Harvey, Ladner, Lovász and Tamir, "Semi-matchings for bipartite graphs and load balancing", 2003).
  */
 
-import type { NodeId } from "../../../base/ids.js";
-import { closeness } from "../failure-domains.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { closeness } from "../failure-domains.ts";
 
 /** A rack or a machine, with the number of its brokers and of their replicas of the new partitions. */
 export interface Domain {

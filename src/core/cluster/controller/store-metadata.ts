@@ -1,11 +1,11 @@
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import { QuireError } from "../../../base/errors.js";
-import { MIB } from "../../../base/limits.js";
-import { checkTopicName } from "../../../base/names.js";
-import type { Attachment, StoreMetadata } from "../store-info.js";
-import type { ControllerOptions } from "./controller.js";
-import { MetadataLeader } from "./metadata-leader.js";
-import { candidatesFor, place } from "./placement.js";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { MIB } from "../../../base/limits.ts";
+import { checkTopicName } from "../../../base/names.ts";
+import type { Attachment, StoreMetadata } from "../store-info.ts";
+import type { ControllerOptions } from "./controller.ts";
+import { MetadataLeader } from "./metadata-leader.ts";
+import { candidatesFor, place } from "./placement.ts";
 
 /** The limits for the seed of a partition, and for those of a topic. A usual seed has a few KiB. */
 const SEED_BYTES_MAX = 6 * MIB;

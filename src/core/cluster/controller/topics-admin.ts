@@ -1,24 +1,24 @@
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { METADATA_REPLICA_SET, type NodeId, replicaId } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import { checkTopicName, checkTopicNameAtLevel } from "../../../base/names.js";
-import { checkOwnedTopicChange, partInUse } from "../../../base/queues/served-queue-guards.js";
-import { metadataNotRead, requireFeature, topicNotFound } from "../../../base/refusals.js";
-import { runSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
-import { isInternalTopic } from "../../../base/topics/coordinator-topic.js";
-import { checkQuorum, majority } from "../../../base/topics/quorum-settings.js";
-import { checkSchemasChange } from "../../../base/topics/schemas-topic.js";
-import type { RecordedFence } from "../metadata/growths.js";
-import { finalBrokers } from "../metadata/partition-move.js";
-import type { CreateTopic, StoredTopic } from "../metadata/topics.js";
-import { BrokerChooser } from "../moves/choose-brokers.js";
-import type { ClusterAdmin, TopicChange, TopicInfo, TopicRequest, TopicSpec } from "../view.js";
-import { checkChosenPlacements } from "./check-chosen-placements.js";
-import { checkTopicSettings, resolveTiering, settingsAtLevel } from "./check-topic-settings.js";
-import type { ControllerOptions } from "./controller.js";
-import type { MetadataLeader } from "./metadata-leader.js";
-import { candidatesFor, defaultReplicas, place } from "./placement.js";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { METADATA_REPLICA_SET, type NodeId, replicaId } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import { checkTopicName, checkTopicNameAtLevel } from "../../../base/names.ts";
+import { checkOwnedTopicChange, partInUse } from "../../../base/queues/served-queue-guards.ts";
+import { metadataNotRead, requireFeature, topicNotFound } from "../../../base/refusals.ts";
+import { runSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.ts";
+import { isInternalTopic } from "../../../base/topics/coordinator-topic.ts";
+import { checkQuorum, majority } from "../../../base/topics/quorum-settings.ts";
+import { checkSchemasChange } from "../../../base/topics/schemas-topic.ts";
+import type { RecordedFence } from "../metadata/growths.ts";
+import { finalBrokers } from "../metadata/partition-move.ts";
+import type { CreateTopic, StoredTopic } from "../metadata/topics.ts";
+import { BrokerChooser } from "../moves/choose-brokers.ts";
+import type { ClusterAdmin, TopicChange, TopicInfo, TopicRequest, TopicSpec } from "../view.ts";
+import { checkChosenPlacements } from "./check-chosen-placements.ts";
+import { checkTopicSettings, resolveTiering, settingsAtLevel } from "./check-topic-settings.ts";
+import type { ControllerOptions } from "./controller.ts";
+import type { MetadataLeader } from "./metadata-leader.ts";
+import { candidatesFor, defaultReplicas, place } from "./placement.ts";
 
 type Options = Pick<
   ControllerOptions,

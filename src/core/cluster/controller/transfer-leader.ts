@@ -1,14 +1,14 @@
-import { describeDisk, isWritable } from "../../../base/cluster/disk-health.js";
-import { QuireError } from "../../../base/errors.js";
-import { indexPlus, type NodeId } from "../../../base/ids.js";
-import { partitionNotFound } from "../../../base/refusals.js";
-import type { Replica } from "../../replica/replica-ports.js";
-import { isFit } from "../is-avoided.js";
-import type { StoredPartition } from "../metadata/partitions.js";
-import type { TopicPartition } from "../view.js";
-import type { ControllerOptions } from "./controller.js";
-import { ledElsewhere } from "./metadata-leader.js";
-import { topicOf } from "./topics-admin.js";
+import { describeDisk, isWritable } from "../../../base/cluster/disk-health.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { indexPlus, type NodeId } from "../../../base/ids.ts";
+import { partitionNotFound } from "../../../base/refusals.ts";
+import type { Replica } from "../../replica/replica-ports.ts";
+import { isFit } from "../is-avoided.ts";
+import type { StoredPartition } from "../metadata/partitions.ts";
+import type { TopicPartition } from "../view.ts";
+import type { ControllerOptions } from "./controller.ts";
+import { ledElsewhere } from "./metadata-leader.ts";
+import { topicOf } from "./topics-admin.ts";
 
 /**
  * The maximum number of entries that the new leader may lack. The present leader admits no proposals during a transfer,

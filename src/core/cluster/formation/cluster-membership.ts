@@ -1,10 +1,10 @@
-import { QuireError } from "../../../base/errors.js";
-import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.js";
-import type { NodeId, ReplicaId } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import { majority } from "../../../base/topics/quorum-settings.js";
-import type { QuorumSet } from "../../replica/replica-ports.js";
-import type { BrokerInfo } from "../view.js";
+import { QuireError } from "../../../base/errors.ts";
+import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.ts";
+import type { NodeId, ReplicaId } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import { majority } from "../../../base/topics/quorum-settings.ts";
+import type { QuorumSet } from "../../replica/replica-ports.ts";
+import type { BrokerInfo } from "../view.ts";
 
 /** A broker that created the cluster. Its replica of the metadata belongs to its incarnation, that is, to its disk. */
 export interface Founder extends BrokerInfo {

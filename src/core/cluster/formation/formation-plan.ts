@@ -2,13 +2,13 @@
  * Decides the next step of a broker that belongs to no cluster. The functions are pure. `formation.ts` carries out
  * their decisions.
  */
-import { toQuireError } from "../../../base/errors.js";
-import { NEWEST_FEATURE_LEVEL } from "../../../base/feature-level.js";
-import type { NodeId } from "../../../base/ids.js";
-import type { BrokerInfo } from "../view.js";
-import { decodeFoundingRecord, type FoundingRecord, founderOf } from "./cluster-membership.js";
-import type { ProbeAnswer } from "./formation-types.js";
-import { canonicalPeerList, type FoundingPeer } from "./peer-list.js";
+import { toQuireError } from "../../../base/errors.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../base/feature-level.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { BrokerInfo } from "../view.ts";
+import { decodeFoundingRecord, type FoundingRecord, founderOf } from "./cluster-membership.ts";
+import type { ProbeAnswer } from "./formation-types.ts";
+import { canonicalPeerList, type FoundingPeer } from "./peer-list.ts";
 
 export interface Probed {
   readonly peerAddress: string;

@@ -2,7 +2,7 @@
  * The ports for messages between brokers that are forming a cluster. Founding records are sent as encoded bytes
  * (`cluster-membership.ts`).
  */
-import type { BrokerInfo, BrokerRegistration } from "../view.js";
+import type { BrokerInfo, BrokerRegistration } from "../view.ts";
 
 /**
  * - `empty`: the disk is new, and the broker may found a cluster.

@@ -1,9 +1,9 @@
-import { unreachable } from "../../../base/assert.js";
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import { NEWEST_FEATURE_LEVEL } from "../../../base/feature-level.js";
-import type { Clock, Logger, Random } from "../../../base/ports.js";
-import { Backoff } from "../../../base/retry.js";
-import type { BrokerInfo } from "../view.js";
+import { unreachable } from "../../../base/assert.ts";
+import { QuireError, toQuireError } from "../../../base/errors.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../base/feature-level.ts";
+import type { Clock, Logger, Random } from "../../../base/ports.ts";
+import { Backoff } from "../../../base/retry.ts";
+import type { BrokerInfo } from "../view.ts";
 import {
   type ClusterMembership,
   type ClusterMembershipStore,
@@ -14,10 +14,10 @@ import {
   type FoundingRecord,
   founderOf,
   makeFoundingRecord,
-} from "./cluster-membership.js";
-import { decideFormation, type FormationSituation, type FormationStep, type Probed } from "./formation-plan.js";
-import type { FormationHandler, FormationPeers, ProbeAnswer } from "./formation-types.js";
-import { canonicalPeerList, checkPeerList, type FoundingPeer } from "./peer-list.js";
+} from "./cluster-membership.ts";
+import { decideFormation, type FormationSituation, type FormationStep, type Probed } from "./formation-plan.ts";
+import type { FormationHandler, FormationPeers, ProbeAnswer } from "./formation-types.ts";
+import { canonicalPeerList, checkPeerList, type FoundingPeer } from "./peer-list.ts";
 
 export interface FormationOptions {
   readonly self: BrokerInfo;

@@ -1,7 +1,7 @@
-import type { Clock, Logger, Timer } from "../../../base/ports.js";
-import type { ClusterView } from "../view.js";
-import type { ProbeAnswer } from "./formation-types.js";
-import type { FoundingPeer } from "./peer-list.js";
+import type { Clock, Logger, Timer } from "../../../base/ports.ts";
+import type { ClusterView } from "../view.ts";
+import type { ProbeAnswer } from "./formation-types.ts";
+import type { FoundingPeer } from "./peer-list.ts";
 
 export interface FounderCallsOptions {
   readonly view: Pick<ClusterView, "self" | "clusterId" | "controller" | "brokers" | "isAlive" | "watch">;

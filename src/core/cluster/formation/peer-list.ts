@@ -1,6 +1,6 @@
-import { QuireError } from "../../../base/errors.js";
-import type { NodeId } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
 
 /** An item of the setting `peers`, which lists the founders of a cluster. */
 export interface FoundingPeer {

@@ -1,9 +1,9 @@
-import { type AddressByProtocol, addressFields, storedListeners } from "../../../base/cluster/listener-addresses.js";
-import { type QuireError, toQuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import type { Clock, Logger, Timer } from "../../../base/ports.js";
-import { Backoff } from "../../../base/retry.js";
-import type { BrokerInfo, ClusterView } from "../view.js";
+import { type AddressByProtocol, addressFields, storedListeners } from "../../../base/cluster/listener-addresses.ts";
+import { type QuireError, toQuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { Clock, Logger, Timer } from "../../../base/ports.ts";
+import { Backoff } from "../../../base/retry.ts";
+import type { BrokerInfo, ClusterView } from "../view.ts";
 
 export interface RegistrationOptions {
   readonly self: BrokerInfo;

@@ -1,4 +1,4 @@
-import { QuireError } from "../../../base/errors.js";
+import { QuireError } from "../../../base/errors.ts";
 
 /** @param count the number after the change @throws QuireError QUOTA_EXCEEDED */
 export function checkAccessLimit(

@@ -1,6 +1,6 @@
-import type { AccessRule, Quota } from "../../../base/access/access.js";
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
+import type { AccessRule, Quota } from "../../../base/access/access.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
 import {
   type AccessChange,
   type ChangeRules,
@@ -11,14 +11,14 @@ import {
   type SetQuota,
   type SetUser,
   type StoredUser,
-} from "../access-info.js";
-import { userDigest } from "../user-digest.js";
-import { FormerUsers, type SavedFormerUsers } from "./former-users.js";
-import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
-import { QuotaTable } from "./quota-table.js";
-import { RuleTable } from "./rule-table.js";
-import { userAfter, withoutToken, withToken } from "./user-changes.js";
-import { UserTable } from "./user-table.js";
+} from "../access-info.ts";
+import { userDigest } from "../user-digest.ts";
+import { FormerUsers, type SavedFormerUsers } from "./former-users.ts";
+import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
+import { QuotaTable } from "./quota-table.ts";
+import { RuleTable } from "./rule-table.ts";
+import { userAfter, withoutToken, withToken } from "./user-changes.ts";
+import { UserTable } from "./user-table.ts";
 
 interface SavedAccess {
   readonly access?: {

@@ -1,7 +1,7 @@
-import { features, supports } from "../../../base/feature-level.js";
-import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
-import type { BalanceChange, BalanceNotes } from "../balance-info.js";
-import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
+import type { BalanceChange, BalanceNotes } from "../balance-info.ts";
+import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
 
 interface ChangeBalanceNotes extends BalanceChange {
   readonly kind: "change-balance-notes";

@@ -1,16 +1,16 @@
-import { decodeListeners, type EncodedListeners, encodeListeners } from "../../../base/cluster/listener-addresses.js";
-import { QuireError } from "../../../base/errors.js";
-import { features, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.js";
-import { METADATA_REPLICA_SET, type NodeId, type ReplicaId } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import { brokerNotFound, brokerRemoved } from "../../../base/refusals.js";
-import type { BrokerState } from "../broker-info.js";
-import type { FoundingRecord } from "../formation/cluster-membership.js";
-import type { FoundingPeer } from "../formation/peer-list.js";
-import type { BrokerInfo, BrokerRegistration } from "../view.js";
-import { checkDomainsStay, checkEnoughStay, checkSuccessor } from "./check-leaving.js";
-import { raisedMeanwhile } from "./cluster-feature-level.js";
-import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
+import { decodeListeners, type EncodedListeners, encodeListeners } from "../../../base/cluster/listener-addresses.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { features, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.ts";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaId } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import { brokerNotFound, brokerRemoved } from "../../../base/refusals.ts";
+import type { BrokerState } from "../broker-info.ts";
+import type { FoundingRecord } from "../formation/cluster-membership.ts";
+import type { FoundingPeer } from "../formation/peer-list.ts";
+import type { BrokerInfo, BrokerRegistration } from "../view.ts";
+import { checkDomainsStay, checkEnoughStay, checkSuccessor } from "./check-leaving.ts";
+import { raisedMeanwhile } from "./cluster-feature-level.ts";
+import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
 
 export interface StoredBroker extends BrokerInfo {
   readonly metadataReplicaId: ReplicaId;

@@ -1,11 +1,11 @@
 /** The conditions under which a broker may begin to leave the cluster, and under which it may be removed. */
 
-import { QuireError } from "../../../base/errors.js";
-import type { NodeId } from "../../../base/ids.js";
-import { plural } from "../../../base/text/format.js";
-import { COORDINATOR_TOPIC, isInternalTopic } from "../../../base/topics/coordinator-topic.js";
-import { countMachines, countRacks } from "../failure-domains.js";
-import type { BrokerInfo, TopicInfo } from "../view.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { plural } from "../../../base/text/format.ts";
+import { COORDINATOR_TOPIC, isInternalTopic } from "../../../base/topics/coordinator-topic.ts";
+import { countMachines, countRacks } from "../failure-domains.ts";
+import type { BrokerInfo, TopicInfo } from "../view.ts";
 
 type Broker = Pick<BrokerInfo, "nodeId" | "machine" | "rack" | "state">;
 type Topic = Pick<TopicInfo, "name" | "replicas">;

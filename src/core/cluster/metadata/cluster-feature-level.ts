@@ -1,8 +1,8 @@
-import { QuireError } from "../../../base/errors.js";
-import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.js";
-import { releaseAtLevel } from "../../../base/settings/compatibility.js";
-import type { FoundingRecord } from "../formation/cluster-membership.js";
-import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
+import { QuireError } from "../../../base/errors.ts";
+import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.ts";
+import { releaseAtLevel } from "../../../base/settings/compatibility.ts";
+import type { FoundingRecord } from "../formation/cluster-membership.ts";
+import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
 
 interface RaiseFeatureLevel {
   readonly kind: "raise-feature-level";

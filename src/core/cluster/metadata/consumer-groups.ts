@@ -1,12 +1,12 @@
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { filterBytes } from "../../../base/filters/filter.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import type { GroupChange, GroupInfo, GroupMemberInfo } from "../group-info.js";
-import { applyGroupChange, groupNotEmpty, groupNotFound } from "./group-change.js";
-import { type GroupRow, groupOf, rowOf } from "./group-row.js";
-import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { filterBytes } from "../../../base/filters/filter.ts";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import type { GroupChange, GroupInfo, GroupMemberInfo } from "../group-info.ts";
+import { applyGroupChange, groupNotEmpty, groupNotFound } from "./group-change.ts";
+import { type GroupRow, groupOf, rowOf } from "./group-row.ts";
+import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
 
 /** Creates or changes a consumer group. The command is refused if the group's version is not `change.version`. */
 interface ChangeGroup {

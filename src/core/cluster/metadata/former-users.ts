@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
-import type { AccessRule } from "../../../base/access/access.js";
-import type { Author } from "../../../base/access/authors.js";
-import type { FormerUser } from "../access-info.js";
+import type { AccessRule } from "../../../base/access/access.ts";
+import type { Author } from "../../../base/access/authors.ts";
+import type { FormerUser } from "../access-info.ts";
 
 /** So many of the newest stay even if no stored route names them. Their routes may be in memory, or on their way. */
 const NEWEST_KEPT = 1_000;

@@ -1,14 +1,14 @@
-import { QuireError } from "../../../base/errors.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import { plural } from "../../../base/text/format.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import { plural } from "../../../base/text/format.ts";
 import {
   type GroupChange,
   type GroupInfo,
   type GroupMemberInfo,
   type GroupOwner,
   protocolRefusal,
-} from "../group-info.js";
+} from "../group-info.ts";
 
 export interface GroupChangeContext {
   /**

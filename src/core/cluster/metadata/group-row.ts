@@ -1,7 +1,7 @@
-import { assert } from "../../../base/assert.js";
-import type { Filter } from "../../../base/filters/filter.js";
-import { type NodeId, nodeId, type ReplicaSetId, replicaSetId } from "../../../base/ids.js";
-import type { AssignmentStrategy, GroupInfo, GroupMemberInfo, GroupOwner, GroupSubscription } from "../group-info.js";
+import { assert } from "../../../base/assert.ts";
+import type { Filter } from "../../../base/filters/filter.ts";
+import { type NodeId, nodeId, type ReplicaSetId, replicaSetId } from "../../../base/ids.ts";
+import type { AssignmentStrategy, GroupInfo, GroupMemberInfo, GroupOwner, GroupSubscription } from "../group-info.ts";
 
 type MemberRow = readonly [
   memberId: string,

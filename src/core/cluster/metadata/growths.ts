@@ -1,11 +1,11 @@
 /** The rules by which the growths of a topic change. */
-import { QuireError } from "../../../base/errors.js";
-import { limits } from "../../../base/limits.js";
-import { readOnlyTopic } from "../../../base/refusals.js";
-import { isInternalTopic } from "../../../base/topics/coordinator-topic.js";
-import { describeGrowth } from "../../../base/topics/describe-growth.js";
-import { type Growth, growthInProgress } from "../../../base/topics/growth.js";
-import type { TopicChange, TopicInfo } from "../view.js";
+import { QuireError } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
+import { readOnlyTopic } from "../../../base/refusals.ts";
+import { isInternalTopic } from "../../../base/topics/coordinator-topic.ts";
+import { describeGrowth } from "../../../base/topics/describe-growth.ts";
+import { type Growth, growthInProgress } from "../../../base/topics/growth.ts";
+import type { TopicChange, TopicInfo } from "../view.ts";
 
 export interface RecordedFence {
   /** Identifies the growth. */

@@ -1,4 +1,4 @@
-import type { ReplicaSetId } from "../../../base/ids.js";
+import type { ReplicaSetId } from "../../../base/ids.ts";
 
 /**
  * The changes that a command or a snapshot has made to the metadata. With this information, watchers need not examine

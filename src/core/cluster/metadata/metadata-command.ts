@@ -1,6 +1,6 @@
-import { QuireError } from "../../../base/errors.js";
-import { OLDEST_FEATURE_LEVEL } from "../../../base/feature-level.js";
-import type { MetadataCommand } from "./metadata-sections.js";
+import { QuireError } from "../../../base/errors.ts";
+import { OLDEST_FEATURE_LEVEL } from "../../../base/feature-level.ts";
+import type { MetadataCommand } from "./metadata-sections.ts";
 
 /**
  * The newest version of the command format. It is used from feature level 2 on, and release 0.1.0 refuses it. From that

@@ -1,15 +1,15 @@
-import { QuireError } from "../../../base/errors.js";
-import type { LogIndex } from "../../../base/ids.js";
-import type { Scheduler } from "../../../base/scheduler/scheduler.js";
-import { runSliced } from "../../../base/scheduler/sliced.js";
-import { EntryKind, type Frame, type ReadDetail, type StateMachine } from "../../replica/replica-ports.js";
-import type { FoundingRecord } from "../formation/cluster-membership.js";
-import type { MetadataChange } from "./metadata-change.js";
-import { decodeCommand } from "./metadata-command.js";
-import { NO_CHANGE } from "./metadata-section.js";
-import { MetadataState } from "./metadata-state.js";
-import type { ProtocolSection } from "./protocol-sections.js";
-import type { SectionKey } from "./section-key.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { LogIndex } from "../../../base/ids.ts";
+import type { Scheduler } from "../../../base/scheduler/scheduler.ts";
+import { runSliced } from "../../../base/scheduler/sliced.ts";
+import { EntryKind, type Frame, type ReadDetail, type StateMachine } from "../../replica/replica-ports.ts";
+import type { FoundingRecord } from "../formation/cluster-membership.ts";
+import type { MetadataChange } from "./metadata-change.ts";
+import { decodeCommand } from "./metadata-command.ts";
+import { NO_CHANGE } from "./metadata-section.ts";
+import { MetadataState } from "./metadata-state.ts";
+import type { ProtocolSection } from "./protocol-sections.ts";
+import type { SectionKey } from "./section-key.ts";
 
 type Lanes = Pick<Scheduler, "background" | "replication">;
 

@@ -1,6 +1,6 @@
-import type { Sliced } from "../../../base/scheduler/sliced.js";
-import type { MetadataChange } from "./metadata-change.js";
-import type { MetadataSections } from "./metadata-sections.js";
+import type { Sliced } from "../../../base/scheduler/sliced.ts";
+import type { MetadataChange } from "./metadata-change.ts";
+import type { MetadataSections } from "./metadata-sections.ts";
 
 export const NO_CHANGE: MetadataChange = { all: false, brokers: false, replicaSets: [], topics: [], groups: [] };
 

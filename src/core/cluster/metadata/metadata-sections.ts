@@ -1,18 +1,18 @@
-import type { FoundingRecord } from "../formation/cluster-membership.js";
-import { Access } from "./access.js";
-import { Balance } from "./balance.js";
-import { Brokers } from "./brokers.js";
-import { ClusterFeatureLevel } from "./cluster-feature-level.js";
-import { ConsumerGroups } from "./consumer-groups.js";
-import { Moves } from "./moves.js";
-import { Producers } from "./producers.js";
-import { type ProtocolSection, ProtocolSections } from "./protocol-sections.js";
-import { Queues } from "./queues.js";
-import { Rebuilds } from "./rebuilds.js";
-import { ReplicaIds } from "./replica-ids.js";
-import type { CommandOf, ResultOf, SectionKey } from "./section-key.js";
-import { StoreSection } from "./store-section.js";
-import { Topics } from "./topics.js";
+import type { FoundingRecord } from "../formation/cluster-membership.ts";
+import { Access } from "./access.ts";
+import { Balance } from "./balance.ts";
+import { Brokers } from "./brokers.ts";
+import { ClusterFeatureLevel } from "./cluster-feature-level.ts";
+import { ConsumerGroups } from "./consumer-groups.ts";
+import { Moves } from "./moves.ts";
+import { Producers } from "./producers.ts";
+import { type ProtocolSection, ProtocolSections } from "./protocol-sections.ts";
+import { Queues } from "./queues.ts";
+import { Rebuilds } from "./rebuilds.ts";
+import { ReplicaIds } from "./replica-ids.ts";
+import type { CommandOf, ResultOf, SectionKey } from "./section-key.ts";
+import { StoreSection } from "./store-section.ts";
+import { Topics } from "./topics.ts";
 
 /**
  * Creates all sections of the cluster metadata, in their order in a snapshot. A new kind of metadata needs a file with

@@ -1,18 +1,18 @@
-import { parseJsonInSlices } from "../../../base/algorithms/parse-json-in-slices.js";
-import { QuireError } from "../../../base/errors.js";
-import { OLDEST_FEATURE_LEVEL } from "../../../base/feature-level.js";
-import { METADATA_REPLICA_SET, type ReplicaId, type ReplicaSetId } from "../../../base/ids.js";
-import { finish, type Sliced } from "../../../base/scheduler/sliced.js";
-import { majority } from "../../../base/topics/quorum-settings.js";
-import type { Configuration, Member } from "../../replica/replica-ports.js";
-import type { FoundingRecord } from "../formation/cluster-membership.js";
-import { unknownCommand } from "./metadata-command.js";
-import { type Applied, type MetadataSection, restoreSections } from "./metadata-section.js";
-import { createSections, type MetadataCommand, type MetadataSections } from "./metadata-sections.js";
-import { everyReplica, quorumsOf } from "./partition-move.js";
-import type { ProtocolSection } from "./protocol-sections.js";
-import { jsonInSlices } from "./saved-rows.js";
-import type { SectionKey } from "./section-key.js";
+import { parseJsonInSlices } from "../../../base/algorithms/parse-json-in-slices.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { OLDEST_FEATURE_LEVEL } from "../../../base/feature-level.ts";
+import { METADATA_REPLICA_SET, type ReplicaId, type ReplicaSetId } from "../../../base/ids.ts";
+import { finish, type Sliced } from "../../../base/scheduler/sliced.ts";
+import { majority } from "../../../base/topics/quorum-settings.ts";
+import type { Configuration, Member } from "../../replica/replica-ports.ts";
+import type { FoundingRecord } from "../formation/cluster-membership.ts";
+import { unknownCommand } from "./metadata-command.ts";
+import { type Applied, type MetadataSection, restoreSections } from "./metadata-section.ts";
+import { createSections, type MetadataCommand, type MetadataSections } from "./metadata-sections.ts";
+import { everyReplica, quorumsOf } from "./partition-move.ts";
+import type { ProtocolSection } from "./protocol-sections.ts";
+import { jsonInSlices } from "./saved-rows.ts";
+import type { SectionKey } from "./section-key.ts";
 
 /** The version of snapshots at feature level 1. Release 0.1.0 can read only this version. */
 const VERSION_AT_LEVEL_1 = 1;

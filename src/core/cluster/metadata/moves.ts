@@ -1,10 +1,10 @@
-import { QuireError } from "../../../base/errors.js";
-import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
-import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
-import type { MetadataSections } from "./metadata-sections.js";
-import { finished, phaseOf, retargeted, switched, withJoining } from "./partition-move.js";
-import type { StoredPartition } from "./partitions.js";
-import { checkPlacements } from "./topics.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
+import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
+import type { MetadataSections } from "./metadata-sections.ts";
+import { finished, phaseOf, retargeted, switched, withJoining } from "./partition-move.ts";
+import type { StoredPartition } from "./partitions.ts";
+import { checkPlacements } from "./topics.ts";
 
 export interface MoveTarget {
   readonly replicaSetId: ReplicaSetId;

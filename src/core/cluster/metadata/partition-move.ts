@@ -10,11 +10,11 @@
  * A replica is deleted as soon as no list names it. A joining replica was never meant to vote, so it can be dropped at
  * any time. A leaving replica is dropped only by `finished`.
  */
-import type { NodeId } from "../../../base/ids.js";
-import type { MoveProgress } from "../move-info.js";
-import type { PartitionInfo, PartitionMove, ReplicaAssignment } from "../view.js";
-import type { Quorums, StoredPartition } from "./partitions.js";
-import type { ReplicaIds } from "./replica-ids.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { MoveProgress } from "../move-info.ts";
+import type { PartitionInfo, PartitionMove, ReplicaAssignment } from "../view.ts";
+import type { Quorums, StoredPartition } from "./partitions.ts";
+import type { ReplicaIds } from "./replica-ids.ts";
 
 export interface StoredMove extends PartitionMove {
   /**

@@ -1,11 +1,11 @@
 /**
  * Creates the partitions of a topic, replaces their replicas, and converts partitions to rows of a snapshot and back.
  */
-import type { NodeId, ReplicaId, ReplicaSetId } from "../../../base/ids.js";
-import type { Member, QuorumSet } from "../../replica/replica-ports.js";
-import type { PartitionInfo } from "../view.js";
-import type { StoredMove } from "./partition-move.js";
-import type { ReplicaIds } from "./replica-ids.js";
+import type { NodeId, ReplicaId, ReplicaSetId } from "../../../base/ids.ts";
+import type { Member, QuorumSet } from "../../replica/replica-ports.ts";
+import type { PartitionInfo } from "../view.ts";
+import type { StoredMove } from "./partition-move.ts";
+import type { ReplicaIds } from "./replica-ids.ts";
 
 export interface StoredPartition extends PartitionInfo {
   /**

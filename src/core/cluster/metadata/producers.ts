@@ -1,10 +1,10 @@
-import { hasReserve } from "../../../base/access/producer-owner.js";
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { limits } from "../../../base/limits.js";
-import type { ProducerInfo } from "../view.js";
-import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
+import { hasReserve } from "../../../base/access/producer-owner.ts";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { limits } from "../../../base/limits.ts";
+import type { ProducerInfo } from "../view.ts";
+import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
 
 /**
  * The number of epochs that a named producer gets when it is initialized. If the producer gives up a batch, it

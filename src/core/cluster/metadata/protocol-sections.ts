@@ -1,15 +1,15 @@
 /** The sections of the cluster metadata that belong to protocols. `installed/state.ts` lists them. */
 
-import type { Author } from "../../../base/access/authors.js";
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { finish, type Sliced } from "../../../base/scheduler/sliced.js";
-import type { QueueGroupInfo } from "../queue-info.js";
-import type { TopicInfo } from "../view.js";
-import type { MetadataChange } from "./metadata-change.js";
-import type { MetadataSection } from "./metadata-section.js";
-import { restoreSections } from "./metadata-section.js";
-import { SECTION_FIELDS, type SectionField, type SectionKey, type TopicQueue } from "./section-key.js";
+import type { Author } from "../../../base/access/authors.ts";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { finish, type Sliced } from "../../../base/scheduler/sliced.ts";
+import type { QueueGroupInfo } from "../queue-info.ts";
+import type { TopicInfo } from "../view.ts";
+import type { MetadataChange } from "./metadata-change.ts";
+import type { MetadataSection } from "./metadata-section.ts";
+import { restoreSections } from "./metadata-section.ts";
+import { SECTION_FIELDS, type SectionField, type SectionKey, type TopicQueue } from "./section-key.ts";
 
 /**
  * A protocol's section. The core's sections call its hooks while they apply a command, so the hooks must be

@@ -1,22 +1,22 @@
-import { type Author, authorsIn, joinAuthors } from "../../../base/access/authors.js";
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { describeFilter, type Filter, isSameFilter, normalFilter } from "../../../base/filters/filter.js";
-import { queueLimits } from "../../../base/limits.js";
-import { checkTopicNameAtLevel } from "../../../base/names.js";
-import { type Abandoning, abandoningIn } from "../../../base/queues/abandonment-rules.js";
+import { type Author, authorsIn, joinAuthors } from "../../../base/access/authors.ts";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { describeFilter, type Filter, isSameFilter, normalFilter } from "../../../base/filters/filter.ts";
+import { queueLimits } from "../../../base/limits.ts";
+import { checkTopicNameAtLevel } from "../../../base/names.ts";
+import { type Abandoning, abandoningIn } from "../../../base/queues/abandonment-rules.ts";
 import {
   checkQueueSettings,
   defaultQueueSettings,
   hasTenantLimits,
   type QueueSettings,
-} from "../../../base/queues/queue-settings.js";
-import type { ServedQueue } from "../../../base/queues/served-queue.js";
-import { servedQueueCommand } from "../../../base/queues/served-queue-guards.js";
-import { SHARE_DEFAULTS, type ShareSettings } from "../../../base/queues/share-settings.js";
-import { queueNotFound, topicNotFound } from "../../../base/refusals.js";
-import { finish, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
-import type { GrownTopic } from "../../../base/topics/growth.js";
+} from "../../../base/queues/queue-settings.ts";
+import type { ServedQueue } from "../../../base/queues/served-queue.ts";
+import { servedQueueCommand } from "../../../base/queues/served-queue-guards.ts";
+import { SHARE_DEFAULTS, type ShareSettings } from "../../../base/queues/share-settings.ts";
+import { queueNotFound, topicNotFound } from "../../../base/refusals.ts";
+import { finish, type Sliced, visitEach } from "../../../base/scheduler/sliced.ts";
+import type { GrownTopic } from "../../../base/topics/growth.ts";
 import type {
   ConfigureQueue,
   ConfigureShareGroup,
@@ -28,12 +28,12 @@ import type {
   QueuesView,
   ScheduleInfo,
   SetSchedule,
-} from "../queue-info.js";
-import { ByTopic } from "./by-topic.js";
-import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
-import type { MetadataSections } from "./metadata-sections.js";
-import { SavedRows, type Saving } from "./saved-rows.js";
-import { afterFences, placeOf } from "./schedule-place.js";
+} from "../queue-info.ts";
+import { ByTopic } from "./by-topic.ts";
+import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
+import type { MetadataSections } from "./metadata-sections.ts";
+import { SavedRows, type Saving } from "./saved-rows.ts";
+import { afterFences, placeOf } from "./schedule-place.ts";
 
 interface SavedQueues {
   readonly shareSettings?: [string, Partial<ShareSettings>][];

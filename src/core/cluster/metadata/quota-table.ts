@@ -1,6 +1,6 @@
-import type { Quota } from "../../../base/access/access.js";
-import { accessLimits } from "../../../base/limits.js";
-import { checkAccessLimit } from "./access-limit.js";
+import type { Quota } from "../../../base/access/access.ts";
+import { accessLimits } from "../../../base/limits.ts";
+import { checkAccessLimit } from "./access-limit.ts";
 
 /** The quotas, by user and client id. */
 export class QuotaTable {

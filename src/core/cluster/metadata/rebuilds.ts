@@ -1,10 +1,10 @@
-import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
-import type { Absence } from "../rebuild/absence.js";
-import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
-import type { MetadataSections } from "./metadata-sections.js";
-import { checkTarget, type MoveTarget, mayCancel } from "./moves.js";
-import { asRebuild, isRebuilding, replacedBrokers, retargeted } from "./partition-move.js";
-import type { StoredPartition } from "./partitions.js";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
+import type { Absence } from "../rebuild/absence.ts";
+import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
+import type { MetadataSections } from "./metadata-sections.ts";
+import { checkTarget, type MoveTarget, mayCancel } from "./moves.ts";
+import { asRebuild, isRebuilding, replacedBrokers, retargeted } from "./partition-move.ts";
+import type { StoredPartition } from "./partitions.ts";
 
 export interface RebuildTarget extends MoveTarget {
   /** The brokers of the replicas for which the target was chosen. */

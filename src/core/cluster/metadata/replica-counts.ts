@@ -1,7 +1,7 @@
-import type { NodeId } from "../../../base/ids.js";
-import { isInternalTopic } from "../../../base/topics/coordinator-topic.js";
-import type { PartitionInfo, TopicInfo } from "../view.js";
-import { everyReplica, finalBrokers } from "./partition-move.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { isInternalTopic } from "../../../base/topics/coordinator-topic.ts";
+import type { PartitionInfo, TopicInfo } from "../view.ts";
+import { everyReplica, finalBrokers } from "./partition-move.ts";
 
 /** A broker's share of the topics of users, when all moves are complete. */
 export interface BrokerLoad {

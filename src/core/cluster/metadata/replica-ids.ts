@@ -1,6 +1,6 @@
-import { METADATA_REPLICA_SET, type ReplicaId, type ReplicaSetId, replicaId, replicaSetId } from "../../../base/ids.js";
-import type { FoundingRecord } from "../formation/cluster-membership.js";
-import type { MetadataSection } from "./metadata-section.js";
+import { METADATA_REPLICA_SET, type ReplicaId, type ReplicaSetId, replicaId, replicaSetId } from "../../../base/ids.ts";
+import type { FoundingRecord } from "../formation/cluster-membership.ts";
+import type { MetadataSection } from "./metadata-section.ts";
 
 /**
  * Counters for the ids of replicas and replica sets. They never decrease, so no id is used twice.

@@ -1,8 +1,8 @@
-import type { AccessRule } from "../../../base/access/access.js";
-import { holderOf } from "../../../base/access/principals.js";
-import { accessLimits } from "../../../base/limits.js";
-import type { ChangeRules } from "../access-info.js";
-import { checkAccessLimit } from "./access-limit.js";
+import type { AccessRule } from "../../../base/access/access.ts";
+import { holderOf } from "../../../base/access/principals.ts";
+import { accessLimits } from "../../../base/limits.ts";
+import type { ChangeRules } from "../access-info.ts";
+import { checkAccessLimit } from "./access-limit.ts";
 
 const NO_RULES: readonly AccessRule[] = [];
 

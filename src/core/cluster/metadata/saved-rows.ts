@@ -1,5 +1,5 @@
-import { KIB } from "../../../base/limits.js";
-import type { Sliced } from "../../../base/scheduler/sliced.js";
+import { KIB } from "../../../base/limits.ts";
+import type { Sliced } from "../../../base/scheduler/sliced.ts";
 
 /** The JSON of a snapshot, with the long lists still to be written. */
 type Part = string | SavedRows<unknown>;

@@ -1,7 +1,7 @@
 /** Chooses the partition that appends the occurrences of a schedule. */
-import { partitionOfKey } from "../../../base/algorithms/murmur2.js";
-import { type GrownTopic, routedByOf, routeKey } from "../../../base/topics/growth.js";
-import type { ScheduleInfo, ScheduleSpec } from "../queue-info.js";
+import { partitionOfKey } from "../../../base/algorithms/murmur2.ts";
+import { type GrownTopic, routedByOf, routeKey } from "../../../base/topics/growth.ts";
+import type { ScheduleInfo, ScheduleSpec } from "../queue-info.ts";
 
 export function placeOf(
   { name, record }: ScheduleSpec,

@@ -1,4 +1,4 @@
-import type { ScopedName } from "../../../base/queues/served-queue.js";
+import type { ScopedName } from "../../../base/queues/served-queue.ts";
 
 /**
  * The fields of a metadata snapshot that belong to protocols. A section leaves its field out until it is used. A field

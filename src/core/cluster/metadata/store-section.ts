@@ -1,9 +1,9 @@
-import { QuireError } from "../../../base/errors.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { Claim, Seed } from "../../../base/topics/stored-topics.js";
-import type { StoreChange, StoreNotes } from "../store-info.js";
-import type { TopicInfo } from "../view.js";
-import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { Claim, Seed } from "../../../base/topics/stored-topics.ts";
+import type { StoreChange, StoreNotes } from "../store-info.ts";
+import type { TopicInfo } from "../view.ts";
+import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
 
 /** The objects of further deleted topics stay in the store. */
 const DELETED_MAX = 100_000;

@@ -1,19 +1,19 @@
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import { topicNotFound } from "../../../base/refusals.js";
-import { finish, type Sliced } from "../../../base/scheduler/sliced.js";
-import { companionOf } from "../../../base/topics/companion-topic.js";
-import { kafkaConfigsAfter } from "../../../base/topics/kafka-configs.js";
-import { checkQuorum } from "../../../base/topics/quorum-settings.js";
-import type { TopicInfo, TopicSettings, TopicSpec } from "../view.js";
-import { growthsAfter, type RecordFences, withFences } from "./growths.js";
-import type { MetadataChange } from "./metadata-change.js";
-import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
-import type { MetadataSections } from "./metadata-sections.js";
-import { everyReplica, quorumsOf, resized, type StoredMove } from "./partition-move.js";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import { topicNotFound } from "../../../base/refusals.ts";
+import { finish, type Sliced } from "../../../base/scheduler/sliced.ts";
+import { companionOf } from "../../../base/topics/companion-topic.ts";
+import { kafkaConfigsAfter } from "../../../base/topics/kafka-configs.ts";
+import { checkQuorum } from "../../../base/topics/quorum-settings.ts";
+import type { TopicInfo, TopicSettings, TopicSpec } from "../view.ts";
+import { growthsAfter, type RecordFences, withFences } from "./growths.ts";
+import type { MetadataChange } from "./metadata-change.ts";
+import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
+import type { MetadataSections } from "./metadata-sections.ts";
+import { everyReplica, quorumsOf, resized, type StoredMove } from "./partition-move.ts";
 import {
   createPartitions,
   type PartitionRow,
@@ -21,11 +21,11 @@ import {
   replaceReplica,
   rowOf,
   type StoredPartition,
-} from "./partitions.js";
-import { ReplicaCounts } from "./replica-counts.js";
-import type { ReplicaIds } from "./replica-ids.js";
-import { SavedRows } from "./saved-rows.js";
-import type { StagedSeeds } from "./store-section.js";
+} from "./partitions.ts";
+import { ReplicaCounts } from "./replica-counts.ts";
+import type { ReplicaIds } from "./replica-ids.ts";
+import { SavedRows } from "./saved-rows.ts";
+import type { StagedSeeds } from "./store-section.ts";
 
 export interface StoredTopic extends TopicInfo {
   readonly assignments: readonly StoredPartition[];

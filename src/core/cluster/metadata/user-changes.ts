@@ -1,9 +1,9 @@
 /** Computes a user after a command. Each function throws the refusal of its command. */
-import { QuireError } from "../../../base/errors.js";
-import { accessLimits } from "../../../base/limits.js";
-import type { CreateToken, SetUser, StoredUser } from "../access-info.js";
-import { checkAccessLimit } from "./access-limit.js";
-import { userNotFound } from "./user-table.js";
+import { QuireError } from "../../../base/errors.ts";
+import { accessLimits } from "../../../base/limits.ts";
+import type { CreateToken, SetUser, StoredUser } from "../access-info.ts";
+import { checkAccessLimit } from "./access-limit.ts";
+import { userNotFound } from "./user-table.ts";
 
 interface Occasion {
   /** The id for a new user and for a new password. */

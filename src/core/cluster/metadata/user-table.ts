@@ -1,7 +1,7 @@
-import { QuireError } from "../../../base/errors.js";
-import { accessLimits } from "../../../base/limits.js";
-import type { StoredUser } from "../access-info.js";
-import { checkAccessLimit } from "./access-limit.js";
+import { QuireError } from "../../../base/errors.ts";
+import { accessLimits } from "../../../base/limits.ts";
+import type { StoredUser } from "../access-info.ts";
+import { checkAccessLimit } from "./access-limit.ts";
 
 /** The stored users, by name and by the ids of their tokens. */
 export class UserTable {

@@ -1,10 +1,10 @@
-import type { NodeId } from "../../../base/ids.js";
-import { type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
-import { allTopics } from "../all-topics.js";
-import { countRacks, machineOf } from "../failure-domains.js";
-import { isLost } from "../lost-broker.js";
-import { finalBrokers } from "../metadata/partition-move.js";
-import type { BrokerInfo, ClusterView, TopicInfo } from "../view.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { type Sliced, visitEach } from "../../../base/scheduler/sliced.ts";
+import { allTopics } from "../all-topics.ts";
+import { countRacks, machineOf } from "../failure-domains.ts";
+import { isLost } from "../lost-broker.ts";
+import { finalBrokers } from "../metadata/partition-move.ts";
+import type { BrokerInfo, ClusterView, TopicInfo } from "../view.ts";
 
 export type ChooserView = Pick<ClusterView, "brokers" | "broker" | "topics" | "topic" | "isAlive">;
 

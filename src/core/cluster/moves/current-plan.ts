@@ -1,11 +1,11 @@
 /** Runs plans of moves as background work. The metadata can change meanwhile. */
-import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
-import { allTopics } from "../all-topics.js";
-import type { ControllerOptions } from "../controller/controller.js";
-import { finalBrokers } from "../metadata/partition-move.js";
-import type { MoveRequest } from "../move-info.js";
-import type { TopicInfo } from "../view.js";
-import { planEvacuation, type Sizes } from "./plan-evacuation.js";
+import { runSliced, type Sliced } from "../../../base/scheduler/sliced.ts";
+import { allTopics } from "../all-topics.ts";
+import type { ControllerOptions } from "../controller/controller.ts";
+import { finalBrokers } from "../metadata/partition-move.ts";
+import type { MoveRequest } from "../move-info.ts";
+import type { TopicInfo } from "../view.ts";
+import { planEvacuation, type Sizes } from "./plan-evacuation.ts";
 
 type Options = Pick<ControllerOptions, "view" | "machine" | "scheduler" | "hasRoom">;
 

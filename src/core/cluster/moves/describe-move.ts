@@ -1,9 +1,9 @@
-import type { NodeId } from "../../../base/ids.js";
-import { emptyBrokers, finalBrokers, phaseOf } from "../metadata/partition-move.js";
-import type { MoveProgress } from "../move-info.js";
-import type { ClusterView, PartitionInfo, TopicInfo } from "../view.js";
-import type { MoveReport } from "./move-report.js";
-import { hasQuorums } from "./plan-steps.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { emptyBrokers, finalBrokers, phaseOf } from "../metadata/partition-move.ts";
+import type { MoveProgress } from "../move-info.ts";
+import type { ClusterView, PartitionInfo, TopicInfo } from "../view.ts";
+import type { MoveReport } from "./move-report.ts";
+import { hasQuorums } from "./plan-steps.ts";
 
 interface Surroundings {
   readonly view: Pick<ClusterView, "isAlive" | "leader">;

@@ -1,17 +1,17 @@
-import { toQuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
-import type { Timer } from "../../../base/ports.js";
-import { COORDINATOR_REPLICAS, INTERNAL_TOPICS } from "../../../base/topics/coordinator-topic.js";
-import type { Controller, ControllerOptions } from "../controller/controller.js";
-import { MetadataLeader } from "../controller/metadata-leader.js";
-import { MOVES_PER_COMMAND } from "../controller/moves-admin.js";
-import { countMachines } from "../failure-domains.js";
-import { pausedRebuilds } from "../rebuild/paused-rebuilds.js";
-import { currentEvacuation } from "./current-plan.js";
-import { collectReports } from "./move-report.js";
-import type { Sizes } from "./plan-evacuation.js";
-import { type MovingPartition, needsReport, planSteps } from "./plan-steps.js";
+import { toQuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
+import type { Timer } from "../../../base/ports.ts";
+import { COORDINATOR_REPLICAS, INTERNAL_TOPICS } from "../../../base/topics/coordinator-topic.ts";
+import type { Controller, ControllerOptions } from "../controller/controller.ts";
+import { MetadataLeader } from "../controller/metadata-leader.ts";
+import { MOVES_PER_COMMAND } from "../controller/moves-admin.ts";
+import { countMachines } from "../failure-domains.ts";
+import { pausedRebuilds } from "../rebuild/paused-rebuilds.ts";
+import { currentEvacuation } from "./current-plan.ts";
+import { collectReports } from "./move-report.ts";
+import type { Sizes } from "./plan-evacuation.ts";
+import { type MovingPartition, needsReport, planSteps } from "./plan-steps.ts";
 
 export interface MoveJobOptions
   extends Pick<

@@ -1,10 +1,10 @@
 /** What the leaders of moving partitions tell the controller. */
-import { type LogIndex, logIndex, type NodeId, type ReplicaId, type ReplicaSetId } from "../../../base/ids.js";
-import type { Clock } from "../../../base/ports.js";
-import type { Replica, ReplicaManager } from "../../replica/replica-ports.js";
-import { copiedAfter, estimateAfter } from "../completeness.js";
-import { LearnerCatchUp } from "../learner-catch-up.js";
-import type { ClusterView } from "../view.js";
+import { type LogIndex, logIndex, type NodeId, type ReplicaId, type ReplicaSetId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports.ts";
+import type { Replica, ReplicaManager } from "../../replica/replica-ports.ts";
+import { copiedAfter, estimateAfter } from "../completeness.ts";
+import { LearnerCatchUp } from "../learner-catch-up.ts";
+import type { ClusterView } from "../view.ts";
 
 export interface MemberReport {
   readonly replicaId: ReplicaId;

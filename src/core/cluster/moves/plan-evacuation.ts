@@ -1,14 +1,14 @@
-import type { NodeId } from "../../../base/ids.js";
-import { type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
-import { allTopics } from "../all-topics.js";
-import { countMachines, machineOf } from "../failure-domains.js";
-import { isLost } from "../lost-broker.js";
-import { lackOfBrokers } from "../metadata/check-leaving.js";
-import { everyReplica, finalBrokers } from "../metadata/partition-move.js";
-import type { MoveRequest } from "../move-info.js";
-import type { BrokerInfo, PartitionInfo, TopicInfo, TopicPartition } from "../view.js";
-import { BrokerChooser, type ChooserView, racksOf } from "./choose-brokers.js";
-import { hasStalledMove } from "./stalled-move.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { type Sliced, visitEach } from "../../../base/scheduler/sliced.ts";
+import { allTopics } from "../all-topics.ts";
+import { countMachines, machineOf } from "../failure-domains.ts";
+import { isLost } from "../lost-broker.ts";
+import { lackOfBrokers } from "../metadata/check-leaving.ts";
+import { everyReplica, finalBrokers } from "../metadata/partition-move.ts";
+import type { MoveRequest } from "../move-info.ts";
+import type { BrokerInfo, PartitionInfo, TopicInfo, TopicPartition } from "../view.ts";
+import { BrokerChooser, type ChooserView, racksOf } from "./choose-brokers.ts";
+import { hasStalledMove } from "./stalled-move.ts";
 
 export interface Sizes {
   /** `roomBytes` is the amount that moves may add to a disk within its limit. */

@@ -1,9 +1,9 @@
 /** Decides which moves take their next step. The functions are pure; `move-job.ts` proposes the steps. */
-import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
-import type { MoveStep } from "../metadata/moves.js";
-import { emptyBrokers, everyReplica, phaseOf, type StoredMove } from "../metadata/partition-move.js";
-import type { Quorums, StoredPartition } from "../metadata/partitions.js";
-import type { MoveReport } from "./move-report.js";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
+import type { MoveStep } from "../metadata/moves.ts";
+import { emptyBrokers, everyReplica, phaseOf, type StoredMove } from "../metadata/partition-move.ts";
+import type { Quorums, StoredPartition } from "../metadata/partitions.ts";
+import type { MoveReport } from "./move-report.ts";
 
 /**
  * The maximum number of replicas that are filled on one broker at the same time. The memory for replication limits the

@@ -1,5 +1,5 @@
-import type { NodeId } from "../../../base/ids.js";
-import type { PartitionInfo } from "../view.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { PartitionInfo } from "../view.ts";
 
 /**
  * Whether a partition moves to a broker that cannot receive it, because the broker is down or its disk is full. Such a

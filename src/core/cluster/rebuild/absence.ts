@@ -1,4 +1,4 @@
-import type { NodeId } from "../../../base/ids.js";
+import type { NodeId } from "../../../base/ids.ts";
 
 /** The reasons for which an operator or another broker holds a rebuild back. They need no alarm. */
 const HOLDS = ["reachable", "drained", "cancelled"] as const;

@@ -1,9 +1,9 @@
 /** Decides how long a broker counts as absent. The functions are pure. */
-import type { NodeId } from "../../../base/ids.js";
-import { machineOf } from "../failure-domains.js";
-import type { BrokerInfo, ClusterView } from "../view.js";
-import type { Obstacle } from "./absence.js";
-import { drained, noAnswer, reachable, severalMachines } from "./obstacles.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { machineOf } from "../failure-domains.ts";
+import type { BrokerInfo, ClusterView } from "../view.ts";
+import type { Obstacle } from "./absence.ts";
+import { drained, noAnswer, reachable, severalMachines } from "./obstacles.ts";
 
 /** A broker's last link to another one. */
 export interface Contact {

@@ -1,10 +1,10 @@
-import { unreachable } from "../../../base/assert.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { formatDuration, plural } from "../../../base/text/format.js";
-import type { ClusterView } from "../view.js";
-import type { Absence } from "./absence.js";
-import { downBrokers } from "./count-absence.js";
-import { lowFeatureLevel } from "./obstacles.js";
+import { unreachable } from "../../../base/assert.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { formatDuration, plural } from "../../../base/text/format.ts";
+import type { ClusterView } from "../view.ts";
+import type { Absence } from "./absence.ts";
+import { downBrokers } from "./count-absence.ts";
+import { lowFeatureLevel } from "./obstacles.ts";
 
 /** Describes an absence for the log and for problems. Both texts lack a final dot. */
 export function describeAbsence(absence: Absence): { readonly summary: string; readonly remedy: string } {

@@ -1,9 +1,9 @@
 /** The texts of the obstacles to a rebuild. */
-import { features } from "../../../base/feature-level.js";
-import type { NodeId } from "../../../base/ids.js";
-import { plural } from "../../../base/text/format.js";
-import type { Obstacle } from "./absence.js";
-import type { StrandedReason } from "./plan-rebuild.js";
+import { features } from "../../../base/feature-level.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { plural } from "../../../base/text/format.ts";
+import type { Obstacle } from "./absence.ts";
+import type { StrandedReason } from "./plan-rebuild.ts";
 
 const BROKERS_NAMED_MAX = 5;
 

@@ -1,7 +1,7 @@
-import { countMachines } from "../failure-domains.js";
-import { isRebuilding, phaseOf } from "../metadata/partition-move.js";
-import type { ClusterView, PartitionInfo } from "../view.js";
-import { downBrokers } from "./count-absence.js";
+import { countMachines } from "../failure-domains.ts";
+import { isRebuilding, phaseOf } from "../metadata/partition-move.ts";
+import type { ClusterView, PartitionInfo } from "../view.ts";
+import { downBrokers } from "./count-absence.ts";
 
 /**
  * Returns a test for the moves that may not begin to copy: those of a rebuild, while several machines are down. A move

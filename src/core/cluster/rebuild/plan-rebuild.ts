@@ -1,15 +1,15 @@
 /** Decides where the replicas and the vote of absent brokers go. The functions are pure. */
-import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
-import { type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
-import { allTopics } from "../all-topics.js";
-import { countMachines, countRacks } from "../failure-domains.js";
-import { finalBrokers, isRebuilding } from "../metadata/partition-move.js";
-import type { RebuildTarget } from "../metadata/rebuilds.js";
-import { planVoters, type VoterCandidate } from "../metadata-voters.js";
-import { BrokerChooser, type ChooserView, racksOf } from "../moves/choose-brokers.js";
-import { type Sizes, withBrokers } from "../moves/plan-evacuation.js";
-import { hasStalledMove } from "../moves/stalled-move.js";
-import type { BrokerInfo, ClusterView, PartitionInfo, TopicInfo } from "../view.js";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
+import { type Sliced, visitEach } from "../../../base/scheduler/sliced.ts";
+import { allTopics } from "../all-topics.ts";
+import { countMachines, countRacks } from "../failure-domains.ts";
+import { finalBrokers, isRebuilding } from "../metadata/partition-move.ts";
+import type { RebuildTarget } from "../metadata/rebuilds.ts";
+import { planVoters, type VoterCandidate } from "../metadata-voters.ts";
+import { BrokerChooser, type ChooserView, racksOf } from "../moves/choose-brokers.ts";
+import { type Sizes, withBrokers } from "../moves/plan-evacuation.ts";
+import { hasStalledMove } from "../moves/stalled-move.ts";
+import type { BrokerInfo, ClusterView, PartitionInfo, TopicInfo } from "../view.ts";
 
 export type StrandedReason = "no-quorum" | "no-machine" | "no-rack" | "no-room" | "pinned" | "other-moves";
 

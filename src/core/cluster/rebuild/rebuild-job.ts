@@ -1,21 +1,21 @@
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import type { NodeId } from "../../../base/ids.js";
-import type { Timer } from "../../../base/ports.js";
-import { runSliced } from "../../../base/scheduler/sliced.js";
-import type { Leadership } from "../../replica/replica-ports.js";
-import { voterCandidates } from "../broker-changes.js";
-import type { ControllerOptions } from "../controller/controller.js";
-import { MetadataLeader } from "../controller/metadata-leader.js";
-import { inCommands } from "../controller/moves-admin.js";
-import { replacedBrokers } from "../metadata/partition-move.js";
-import { cancellableRebuilds } from "../metadata/rebuilds.js";
-import type { Sizes } from "../moves/plan-evacuation.js";
-import { type Absence, type AbsencePhase, isDue, isHold, type Obstacle } from "./absence.js";
-import { type Contact, type Count, countAbsence, downBrokers, type Testimony } from "./count-absence.js";
-import { describeAbsence, shownAbsences } from "./describe-absence.js";
-import { cancelled, noAnswer, stranded, strandedVote } from "./obstacles.js";
-import { planRebuild, planRebuiltVoters, type RebuildPlan } from "./plan-rebuild.js";
+import { QuireError, toQuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Timer } from "../../../base/ports.ts";
+import { runSliced } from "../../../base/scheduler/sliced.ts";
+import type { Leadership } from "../../replica/replica-ports.ts";
+import { voterCandidates } from "../broker-changes.ts";
+import type { ControllerOptions } from "../controller/controller.ts";
+import { MetadataLeader } from "../controller/metadata-leader.ts";
+import { inCommands } from "../controller/moves-admin.ts";
+import { replacedBrokers } from "../metadata/partition-move.ts";
+import { cancellableRebuilds } from "../metadata/rebuilds.ts";
+import type { Sizes } from "../moves/plan-evacuation.ts";
+import { type Absence, type AbsencePhase, isDue, isHold, type Obstacle } from "./absence.ts";
+import { type Contact, type Count, countAbsence, downBrokers, type Testimony } from "./count-absence.ts";
+import { describeAbsence, shownAbsences } from "./describe-absence.ts";
+import { cancelled, noAnswer, stranded, strandedVote } from "./obstacles.ts";
+import { planRebuild, planRebuiltVoters, type RebuildPlan } from "./plan-rebuild.ts";
 
 export interface RebuildJobOptions
   extends Pick<ControllerOptions, "view" | "machine" | "host" | "clock" | "logger" | "hasRoom" | "scheduler"> {

@@ -2,17 +2,17 @@
  * Reads frames from reused memory, where they have the same format as on disk. A reader gets a copy, because the memory
  * may be overwritten while the reader still uses the frame.
  */
-import { assert } from "../../../base/assert.js";
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import type { Frame } from "../../../base/records/frame.js";
+import { assert } from "../../../base/assert.ts";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import type { Frame } from "../../../base/records/frame.ts";
 import {
   asOutline,
   type FrameHeader,
   frameOf,
   headerBytesOf,
   readFrameHeader,
-} from "../../../base/records/frame-codec.js";
-import type { ReadDetail } from "../log.js";
+} from "../../../base/records/frame-codec.ts";
+import type { ReadDetail } from "../log.ts";
 
 export function headerAt(from: Buffer, at: number): FrameHeader {
   const header = readFrameHeader(from, at);

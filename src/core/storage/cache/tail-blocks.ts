@@ -1,10 +1,10 @@
-import { assert } from "../../../base/assert.js";
-import { KIB } from "../../../base/limits.js";
-import { ownBuffer } from "../../../base/own-buffer.js";
-import type { Frame } from "../../../base/records/frame.js";
-import { type FrameHeader, frameBytes, writeFrame } from "../../../base/records/frame-codec.js";
-import type { ReadDetail } from "../log.js";
-import { copyOfFrameAt, headerAt } from "./frame-memory.js";
+import { assert } from "../../../base/assert.ts";
+import { KIB } from "../../../base/limits.ts";
+import { ownBuffer } from "../../../base/own-buffer.ts";
+import type { Frame } from "../../../base/records/frame.ts";
+import { type FrameHeader, frameBytes, writeFrame } from "../../../base/records/frame-codec.ts";
+import type { ReadDetail } from "../log.ts";
+import { copyOfFrameAt, headerAt } from "./frame-memory.ts";
 
 const BLOCK_BYTES = 512 * KIB;
 /**

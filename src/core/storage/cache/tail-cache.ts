@@ -1,7 +1,7 @@
-import type { Clock } from "../../../base/ports.js";
-import { TailBlocks } from "./tail-blocks.js";
-import { TailRing } from "./tail-ring.js";
-import { type SyncedFrames, TailWindow } from "./tail-window.js";
+import type { Clock } from "../../../base/ports.ts";
+import { TailBlocks } from "./tail-blocks.ts";
+import { TailRing } from "./tail-ring.ts";
+import { type SyncedFrames, TailWindow } from "./tail-window.ts";
 
 /**
  * The share of the cache's memory for frames that are in a segment or in the journal, but still in the buffers in which

@@ -1,10 +1,10 @@
-import { assert } from "../../../base/assert.js";
-import { ownBuffer } from "../../../base/own-buffer.js";
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import type { Frame } from "../../../base/records/frame.js";
-import { type FrameHeader, frameBytes, writeFrame, writeFrameOutline } from "../../../base/records/frame-codec.js";
-import type { ReadDetail } from "../log.js";
-import { copyOfFrameAt, headerAt } from "./frame-memory.js";
+import { assert } from "../../../base/assert.ts";
+import { ownBuffer } from "../../../base/own-buffer.ts";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import type { Frame } from "../../../base/records/frame.ts";
+import { type FrameHeader, frameBytes, writeFrame, writeFrameOutline } from "../../../base/records/frame-codec.ts";
+import type { ReadDetail } from "../log.ts";
+import { copyOfFrameAt, headerAt } from "./frame-memory.ts";
 
 /**
  * A ring buffer of frames, allocated once. New frames overwrite the oldest ones. Positions always rise and are never

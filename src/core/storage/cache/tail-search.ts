@@ -1,8 +1,8 @@
 /** Searches the frames of a log that are in memory. */
-import { assert } from "../../../base/assert.js";
-import { type LogIndex, logIndex, type Offset } from "../../../base/ids.js";
-import { endOffsetOf } from "../../../base/records/frame.js";
-import type { TailEntry, TailWindow } from "./tail-window.js";
+import { assert } from "../../../base/assert.ts";
+import { type LogIndex, logIndex, type Offset } from "../../../base/ids.ts";
+import { endOffsetOf } from "../../../base/records/frame.ts";
+import type { TailEntry, TailWindow } from "./tail-window.ts";
 
 /** The entries to search, from the one after `after` through `last`. The first entries may no longer be in memory. */
 interface Range {

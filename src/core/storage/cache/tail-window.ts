@@ -1,12 +1,12 @@
-import { Fifo } from "../../../base/algorithms/fifo.js";
-import { assert } from "../../../base/assert.js";
-import { indexPlus, type LogIndex, logIndex } from "../../../base/ids.js";
-import { KIB } from "../../../base/limits.js";
-import type { Frame } from "../../../base/records/frame.js";
-import { type FrameHeader, frameBytes } from "../../../base/records/frame-codec.js";
-import type { ReadDetail } from "../log.js";
-import type { TailBlocks } from "./tail-blocks.js";
-import type { TailRing } from "./tail-ring.js";
+import { Fifo } from "../../../base/algorithms/fifo.ts";
+import { assert } from "../../../base/assert.ts";
+import { indexPlus, type LogIndex, logIndex } from "../../../base/ids.ts";
+import { KIB } from "../../../base/limits.ts";
+import type { Frame } from "../../../base/records/frame.ts";
+import { type FrameHeader, frameBytes } from "../../../base/records/frame-codec.ts";
+import type { ReadDetail } from "../log.ts";
+import type { TailBlocks } from "./tail-blocks.ts";
+import type { TailRing } from "./tail-ring.ts";
 
 /**
  * Written frames of this total size lose their released bodies at once. Smaller ones wait, because most are released

@@ -1,6 +1,6 @@
-import { crc32 } from "../../../base/algorithms/crc32.js";
-import { KIB } from "../../../base/limits.js";
-import { zeroedBuffer } from "../../../base/own-buffer.js";
+import { crc32 } from "../../../base/algorithms/crc32.ts";
+import { KIB } from "../../../base/limits.ts";
+import { zeroedBuffer } from "../../../base/own-buffer.ts";
 
 const CHECKSUM_BYTES = 4;
 /** The sizes of smaller values are not worth their memory. */

@@ -2,7 +2,7 @@
  * The port for key-value databases. `level-database.ts` is the adapter for a real disk. A single database may lose or
  * change values without an error, so `mirrored-database.ts` combines two databases into a reliable one.
  */
-import { QuireError } from "../../../base/errors.js";
+import { QuireError } from "../../../base/errors.ts";
 
 /** Whether an error of a database means that it is damaged, and not that its disk is full or failing. */
 export const isDamage = (error: unknown): error is QuireError =>

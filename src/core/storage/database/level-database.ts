@@ -1,13 +1,13 @@
 import { readdir, rm } from "node:fs/promises";
 import { resolve as absolute } from "node:path";
-import { QuireError } from "../../../base/errors.js";
-import { holdProcess, systemClock } from "../../../base/system-ports.js";
-import { delay } from "../../../base/waiting.js";
-import { nodeFiles } from "../disk/node-files.js";
-import { makeLastingFolder } from "../files.js";
-import { type Change, type Database, type Databases, isDamage } from "./database.js";
-import { damaged, LevelFiles } from "./level/level-files.js";
-import { LevelError, LevelProcess } from "./level/level-process.js";
+import { QuireError } from "../../../base/errors.ts";
+import { holdProcess, systemClock } from "../../../base/system-ports.ts";
+import { delay } from "../../../base/waiting.ts";
+import { nodeFiles } from "../disk/node-files.ts";
+import { makeLastingFolder } from "../files.ts";
+import { type Change, type Database, type Databases, isDamage } from "./database.ts";
+import { damaged, LevelFiles } from "./level/level-files.ts";
+import { LevelError, LevelProcess } from "./level/level-process.ts";
 
 /**
  * The name of a manifest. Whenever LevelDB opens a database, it creates a manifest with a higher number

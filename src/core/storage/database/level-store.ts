@@ -1,7 +1,7 @@
-import { QuireError } from "../../../base/errors.js";
-import { type LogIndex, type ReplicaSetId, term } from "../../../base/ids.js";
-import { zeroedBuffer } from "../../../base/own-buffer.js";
-import type { HardState } from "../../consensus/types.js";
+import { QuireError } from "../../../base/errors.ts";
+import { type LogIndex, type ReplicaSetId, term } from "../../../base/ids.ts";
+import { zeroedBuffer } from "../../../base/own-buffer.ts";
+import type { HardState } from "../../consensus/types.ts";
 import type {
   PageChange,
   ReplicaRecord,
@@ -9,11 +9,11 @@ import type {
   Snapshot,
   StoredReplica,
   VerifiedStep,
-} from "../replica-store.js";
-import type { Databases } from "./database.js";
-import { levelDatabases } from "./level-database.js";
-import type { ChangeInParts, MirroredDatabase } from "./mirrored-database.js";
-import { openMirrored } from "./open-mirrored.js";
+} from "../replica-store.ts";
+import type { Databases } from "./database.ts";
+import { levelDatabases } from "./level-database.ts";
+import type { ChangeInParts, MirroredDatabase } from "./mirrored-database.ts";
+import { openMirrored } from "./open-mirrored.ts";
 
 /**
  * Formats a number for a key. All numbers have 16 digits, enough for every safe integer, so that keys are sorted by

@@ -1,9 +1,9 @@
-import { QuireError } from "../../../base/errors.js";
-import type { VerifiedStep } from "../replica-store.js";
-import { type Change, type Database, type Databases, isDamage } from "./database.js";
-import { type DatabaseContent, decodeValue, encodeValue, entryChecksum } from "./database-content.js";
-import { type Note, putNote } from "./note.js";
-import { inSteps, verifyCopy, verifyValues } from "./verify-copy.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { VerifiedStep } from "../replica-store.ts";
+import { type Change, type Database, type Databases, isDamage } from "./database.ts";
+import { type DatabaseContent, decodeValue, encodeValue, entryChecksum } from "./database-content.ts";
+import { type Note, putNote } from "./note.ts";
+import { inSteps, verifyCopy, verifyValues } from "./verify-copy.ts";
 
 /** A value is given in parts, because adding the checksum copies it anyway. A snapshot can have many megabytes. */
 export type ChangeInParts = Change<readonly Buffer[]>;

@@ -1,5 +1,5 @@
-import type { Change } from "./database.js";
-import { encodeValue } from "./database-content.js";
+import type { Change } from "./database.ts";
+import { encodeValue } from "./database-content.ts";
 
 /** The key of the `Note` in each copy of the database. All other keys contain a slash. */
 export const NOTE_KEY = "check";

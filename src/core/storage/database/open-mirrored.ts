@@ -2,13 +2,13 @@
  * Opens the two copies of a database, chooses the copy with the last written values, and restores the other copy from
  * it.
  */
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { MIB } from "../../../base/limits.js";
-import { type Change, type Database, type Databases, isDamage } from "./database.js";
-import { DatabaseContent, decodeValue, entryChecksum } from "./database-content.js";
-import { MirroredDatabase } from "./mirrored-database.js";
-import { NOTE_KEY, type Note, putNote } from "./note.js";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { MIB } from "../../../base/limits.ts";
+import { type Change, type Database, type Databases, isDamage } from "./database.ts";
+import { DatabaseContent, decodeValue, entryChecksum } from "./database-content.ts";
+import { MirroredDatabase } from "./mirrored-database.ts";
+import { NOTE_KEY, type Note, putNote } from "./note.ts";
 
 /** The state of one copy of the database, found by reading all of it. */
 export interface Finding {

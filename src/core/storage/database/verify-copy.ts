@@ -1,8 +1,8 @@
 /** Verifies one copy of the database while it is in use. */
-import { MIB } from "../../../base/limits.js";
-import { type Database, isDamage } from "./database.js";
-import { decodeValue, entryChecksum } from "./database-content.js";
-import { NOTE_KEY, type Note } from "./note.js";
+import { MIB } from "../../../base/limits.ts";
+import { type Database, isDamage } from "./database.ts";
+import { decodeValue, entryChecksum } from "./database-content.ts";
+import { NOTE_KEY, type Note } from "./note.ts";
 
 /** A step of a verification or a repair ends after this many bytes or entries. */
 const STEP_BYTES = MIB;

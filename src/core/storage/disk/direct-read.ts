@@ -5,9 +5,9 @@
  * slow: in a cluster whose logs were read from the start, it took a sixth of the processor time (`perf record`).
  */
 import fs from "node:fs";
-import { KIB, limits } from "../../../base/limits.js";
-import { AlignedBuffers, BLOCK_BYTES } from "./aligned-buffers.js";
-import { SecondDescriptor } from "./second-descriptor.js";
+import { KIB, limits } from "../../../base/limits.ts";
+import { AlignedBuffers, BLOCK_BYTES } from "./aligned-buffers.ts";
+import { SecondDescriptor } from "./second-descriptor.ts";
 
 /**
  * The size of the smallest direct read, in bytes. Smaller reads are faster through the page cache, because the

@@ -8,9 +8,9 @@
  * directly and through the page cache at the same time.
  */
 import fs from "node:fs";
-import { limits } from "../../../base/limits.js";
-import { AlignedBuffers, BLOCK_BYTES } from "./aligned-buffers.js";
-import { SecondDescriptor } from "./second-descriptor.js";
+import { limits } from "../../../base/limits.ts";
+import { AlignedBuffers, BLOCK_BYTES } from "./aligned-buffers.ts";
+import { SecondDescriptor } from "./second-descriptor.ts";
 
 /**
  * The size of the smallest direct write, in bytes. A direct write of this size is faster than a write through the page

@@ -1,8 +1,8 @@
 import fs from "node:fs";
-import { KIB } from "../../../base/limits.js";
-import type { Clock } from "../../../base/ports.js";
-import { totalBytes } from "../files.js";
-import { SecondDescriptor } from "./second-descriptor.js";
+import { KIB } from "../../../base/limits.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { totalBytes } from "../files.ts";
+import { SecondDescriptor } from "./second-descriptor.ts";
 
 /** A full batch and anything larger gains more from bypassing the page cache (`direct-write.ts`). */
 export const SYNCED_WRITE_BYTES_MAX = 256 * KIB - 1;

@@ -1,13 +1,13 @@
 import fs from "node:fs";
 import fsp from "node:fs/promises";
-import { freeBytesOf, sizeBytesOf } from "../../../base/cluster/disk-room.js";
-import { holdProcess, systemClock } from "../../../base/system-ports.js";
-import { delay } from "../../../base/waiting.js";
-import { type Files, firstBytesOf, type OpenFile, type OpenMode, totalBytes } from "../files.js";
-import { BLOCK_BYTES } from "./aligned-buffers.js";
-import { DirectReader } from "./direct-read.js";
-import { DirectWriter } from "./direct-write.js";
-import { FileSyncer } from "./file-syncer.js";
+import { freeBytesOf, sizeBytesOf } from "../../../base/cluster/disk-room.ts";
+import { holdProcess, systemClock } from "../../../base/system-ports.ts";
+import { delay } from "../../../base/waiting.ts";
+import { type Files, firstBytesOf, type OpenFile, type OpenMode, totalBytes } from "../files.ts";
+import { BLOCK_BYTES } from "./aligned-buffers.ts";
+import { DirectReader } from "./direct-read.ts";
+import { DirectWriter } from "./direct-write.ts";
+import { FileSyncer } from "./file-syncer.ts";
 
 const FLAGS: Record<OpenMode, string> = { read: "r", write: "r+", create: "wx+", replace: "w+" };
 

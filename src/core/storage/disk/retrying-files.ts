@@ -1,7 +1,7 @@
-import { QuireError } from "../../../base/errors.js";
-import type { Clock } from "../../../base/ports.js";
-import { delay } from "../../../base/waiting.js";
-import type { FileSystemSpace, Files, OpenFile, OpenMode } from "../files.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { delay } from "../../../base/waiting.ts";
+import type { FileSystemSpace, Files, OpenFile, OpenMode } from "../files.ts";
 
 /** The pauses before the second, third and fourth attempt to read. */
 const PAUSES_MS = [10, 100, 1_000] as const;

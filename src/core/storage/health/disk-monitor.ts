@@ -1,12 +1,12 @@
-import type { DiskHealth } from "../../../base/cluster/disk-health.js";
-import { KIB, MIB } from "../../../base/limits.js";
-import { zeroedBuffer } from "../../../base/own-buffer.js";
-import type { Clock, Timer } from "../../../base/ports.js";
-import type { DiskSpace } from "../disk-space.js";
-import { type Files, writeFile } from "../files.js";
-import { isOutOfSpace } from "../is-out-of-space.js";
-import { PendingCalls } from "./pending-calls.js";
-import { type DiskWatcher, watchFiles } from "./watched-ports.js";
+import type { DiskHealth } from "../../../base/cluster/disk-health.ts";
+import { KIB, MIB } from "../../../base/limits.ts";
+import { zeroedBuffer } from "../../../base/own-buffer.ts";
+import type { Clock, Timer } from "../../../base/ports.ts";
+import type { DiskSpace } from "../disk-space.ts";
+import { type Files, writeFile } from "../files.ts";
+import { isOutOfSpace } from "../is-out-of-space.ts";
+import { PendingCalls } from "./pending-calls.ts";
+import { type DiskWatcher, watchFiles } from "./watched-ports.ts";
 
 export interface DiskMonitorOptions {
   readonly files: Files;

@@ -1,5 +1,5 @@
-import { MIB } from "../../../base/limits.js";
-import type { Clock, Timer } from "../../../base/ports.js";
+import { MIB } from "../../../base/limits.ts";
+import type { Clock, Timer } from "../../../base/ports.ts";
 
 interface PendingCallsOptions {
   readonly clock: Clock;

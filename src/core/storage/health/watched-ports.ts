@@ -1,7 +1,7 @@
 /** Wraps the ports of a disk, so that its monitor learns of calls that hang and of writes that fail. */
-import type { Files, OpenFile } from "../files.js";
-import type { ReplicaStore } from "../replica-store.js";
-import type { PendingCalls } from "./pending-calls.js";
+import type { Files, OpenFile } from "../files.ts";
+import type { ReplicaStore } from "../replica-store.ts";
+import type { PendingCalls } from "./pending-calls.ts";
 
 export interface DiskWatcher {
   readonly calls: PendingCalls;

@@ -35,9 +35,9 @@
  * group was not written completely, the table can therefore still show which logs have entries in the group.
  */
 
-import { crc32 } from "../../../base/algorithms/crc32.js";
-import { readInt64, writeInt64 } from "../../../base/algorithms/int64.js";
-import { assert } from "../../../base/assert.js";
+import { crc32 } from "../../../base/algorithms/crc32.ts";
+import { readInt64, writeInt64 } from "../../../base/algorithms/int64.ts";
+import { assert } from "../../../base/assert.ts";
 import {
   type LogIndex,
   logIndex,
@@ -45,11 +45,11 @@ import {
   type ReplicaSetId,
   replicaId,
   replicaSetId,
-} from "../../../base/ids.js";
-import { zeroedBuffer } from "../../../base/own-buffer.js";
-import type { Frame } from "../../../base/records/frame.js";
-import { contentAt, frameOf, isContentIntact, readFrameHeader, writeFrame } from "../../../base/records/frame-codec.js";
-import type { ReplicaRecord } from "../replica-store.js";
+} from "../../../base/ids.ts";
+import { zeroedBuffer } from "../../../base/own-buffer.ts";
+import type { Frame } from "../../../base/records/frame.ts";
+import { contentAt, frameOf, isContentIntact, readFrameHeader, writeFrame } from "../../../base/records/frame-codec.ts";
+import type { ReplicaRecord } from "../replica-store.ts";
 
 export const JOURNAL_HEADER_BYTES = 32;
 export const GROUP_HEADER_BYTES = 32;

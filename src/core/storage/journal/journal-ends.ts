@@ -1,8 +1,8 @@
-import { crc32 } from "../../../base/algorithms/crc32.js";
-import { readInt64, writeInt64 } from "../../../base/algorithms/int64.js";
-import type { Clock } from "../../../base/ports.js";
-import type { Files, OpenFile } from "../files.js";
-import { NoteFile } from "../note-file.js";
+import { crc32 } from "../../../base/algorithms/crc32.ts";
+import { readInt64, writeInt64 } from "../../../base/algorithms/int64.ts";
+import type { Clock } from "../../../base/ports.ts";
+import type { Files, OpenFile } from "../files.ts";
+import { NoteFile } from "../note-file.ts";
 
 /**
  * The name of the file in the journal's folder that contains the end of each journal file. Release 0.1.0 does not know

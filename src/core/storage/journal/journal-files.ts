@@ -1,8 +1,8 @@
-import { type Files, type OpenFile, syncFile, writeFully } from "../files.js";
-import { removeInSteps } from "../remove-in-steps.js";
-import { encodeFileHeader, JOURNAL_HEADER_BYTES } from "./journal-codec.js";
-import type { JournalEndsFile } from "./journal-ends.js";
-import { type JournalList, journalName } from "./journal-list.js";
+import { type Files, type OpenFile, syncFile, writeFully } from "../files.ts";
+import { removeInSteps } from "../remove-in-steps.ts";
+import { encodeFileHeader, JOURNAL_HEADER_BYTES } from "./journal-codec.ts";
+import type { JournalEndsFile } from "./journal-ends.ts";
+import { type JournalList, journalName } from "./journal-list.ts";
 
 /** A file of the journal that is open for writing. */
 export interface JournalFile {

@@ -1,4 +1,4 @@
-import type { ReplicaStore } from "../replica-store.js";
+import type { ReplicaStore } from "../replica-store.ts";
 
 const KEY = "journal";
 

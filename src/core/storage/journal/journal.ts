@@ -1,18 +1,18 @@
-import { QuireError } from "../../../base/errors.js";
-import { limits as bounds, MIB } from "../../../base/limits.js";
-import { ownBuffer } from "../../../base/own-buffer.js";
-import type { Clock, Histogram, Metrics } from "../../../base/ports.js";
-import type { Frame } from "../../../base/records/frame.js";
-import type { BackgroundLane } from "../../../base/scheduler/scheduler.js";
-import { type Files, makeLastingFolder, writeFully } from "../files.js";
-import { logKeyOf, type ReplicaRecord, type ReplicaStore } from "../replica-store.js";
-import { encodeGroup, GROUP_HEADER_BYTES, type JournalPart, partBytes } from "./journal-codec.js";
-import { JOURNAL_ENDS_NAME, JournalEndsFile, readJournalEnds } from "./journal-ends.js";
-import { type JournalFile, JournalFiles } from "./journal-files.js";
-import { JournalList, journalName, journalNumber } from "./journal-list.js";
-import { type RecoveredJournal, recoverJournal } from "./recover-journal.js";
-import type { JournalTail } from "./replay.js";
-import { type UnwrittenLog, WriteBehind, type WriteBehindLimits } from "./write-behind.js";
+import { QuireError } from "../../../base/errors.ts";
+import { limits as bounds, MIB } from "../../../base/limits.ts";
+import { ownBuffer } from "../../../base/own-buffer.ts";
+import type { Clock, Histogram, Metrics } from "../../../base/ports.ts";
+import type { Frame } from "../../../base/records/frame.ts";
+import type { BackgroundLane } from "../../../base/scheduler/scheduler.ts";
+import { type Files, makeLastingFolder, writeFully } from "../files.ts";
+import { logKeyOf, type ReplicaRecord, type ReplicaStore } from "../replica-store.ts";
+import { encodeGroup, GROUP_HEADER_BYTES, type JournalPart, partBytes } from "./journal-codec.ts";
+import { JOURNAL_ENDS_NAME, JournalEndsFile, readJournalEnds } from "./journal-ends.ts";
+import { type JournalFile, JournalFiles } from "./journal-files.ts";
+import { JournalList, journalName, journalNumber } from "./journal-list.ts";
+import { type RecoveredJournal, recoverJournal } from "./recover-journal.ts";
+import type { JournalTail } from "./replay.ts";
+import { type UnwrittenLog, WriteBehind, type WriteBehindLimits } from "./write-behind.ts";
 
 export interface JournalLimits extends WriteBehindLimits {
   /**

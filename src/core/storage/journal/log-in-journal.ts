@@ -1,13 +1,13 @@
-import { spread } from "../../../base/algorithms/spread.js";
-import { indexPlus, type LogIndex, logIndex } from "../../../base/ids.js";
-import { KIB } from "../../../base/limits.js";
-import type { Frame } from "../../../base/records/frame.js";
-import { frameBytes } from "../../../base/records/frame-codec.js";
-import type { TailWindow } from "../cache/tail-window.js";
-import { logKeyOf, type ReplicaRecord } from "../replica-store.js";
-import { SEGMENT_HEADER_BYTES } from "../segments/segment.js";
-import type { SmallFolder } from "../small/small-folder.js";
-import type { Journal, JournaledLog, JournalOutcome } from "./journal.js";
+import { spread } from "../../../base/algorithms/spread.ts";
+import { indexPlus, type LogIndex, logIndex } from "../../../base/ids.ts";
+import { KIB } from "../../../base/limits.ts";
+import type { Frame } from "../../../base/records/frame.ts";
+import { frameBytes } from "../../../base/records/frame-codec.ts";
+import type { TailWindow } from "../cache/tail-window.ts";
+import { logKeyOf, type ReplicaRecord } from "../replica-store.ts";
+import { SEGMENT_HEADER_BYTES } from "../segments/segment.ts";
+import type { SmallFolder } from "../small/small-folder.ts";
+import type { Journal, JournaledLog, JournalOutcome } from "./journal.ts";
 
 /**
  * Returns the size at which a log writes its unwritten entries to its segments. Its appends wait for that write, so the

@@ -1,8 +1,8 @@
-import { QuireError } from "../../../base/errors.js";
-import { indexPlus, type LogIndex } from "../../../base/ids.js";
-import type { Doubt } from "../../consensus/types.js";
-import type { Files } from "../files.js";
-import { logKeyOf, type ReplicaRecord } from "../replica-store.js";
+import { QuireError } from "../../../base/errors.ts";
+import { indexPlus, type LogIndex } from "../../../base/ids.ts";
+import type { Doubt } from "../../consensus/types.ts";
+import type { Files } from "../files.ts";
+import { logKeyOf, type ReplicaRecord } from "../replica-store.ts";
 import {
   decodeFileHeader,
   GROUP_MAGIC_BYTES,
@@ -11,10 +11,10 @@ import {
   type JournalPart,
   readFrames,
   readGroup,
-} from "./journal-codec.js";
-import type { JournalEnds } from "./journal-ends.js";
-import { journalName } from "./journal-list.js";
-import type { JournalTail } from "./replay.js";
+} from "./journal-codec.ts";
+import type { JournalEnds } from "./journal-ends.ts";
+import { journalName } from "./journal-list.ts";
+import type { JournalTail } from "./replay.ts";
 
 /** An upper bound on the number of journal groups in a journal file. */
 const GROUPS_OF_FILE_MAX = 1_000_000;

@@ -3,11 +3,11 @@
  * rules.
  */
 
-import { indexPlus, type LogIndex } from "../../../base/ids.js";
-import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
-import type { Doubt } from "../../consensus/types.js";
-import type { LogState } from "../segments/log-state.js";
-import { mergeDoubts } from "../segments/recovery-rules.js";
+import { indexPlus, type LogIndex } from "../../../base/ids.ts";
+import { endOffsetOf, type Frame } from "../../../base/records/frame.ts";
+import type { Doubt } from "../../consensus/types.ts";
+import type { LogState } from "../segments/log-state.ts";
+import { mergeDoubts } from "../segments/recovery-rules.ts";
 
 /**
  * One log's entries that previous processes left in the journal, and the unreadable journal groups that may have

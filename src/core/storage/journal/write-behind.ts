@@ -1,6 +1,6 @@
-import { KIB } from "../../../base/limits.js";
-import type { Clock, Timer } from "../../../base/ports.js";
-import type { BackgroundLane } from "../../../base/scheduler/scheduler.js";
+import { KIB } from "../../../base/limits.ts";
+import type { Clock, Timer } from "../../../base/ports.ts";
+import type { BackgroundLane } from "../../../base/scheduler/scheduler.ts";
 
 /** A log with unwritten entries, which are synced in the journal but not yet in the log's own segments. */
 export interface UnwrittenLog {

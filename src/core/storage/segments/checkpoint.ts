@@ -1,8 +1,8 @@
-import { MIB } from "../../../base/limits.js";
-import type { Doubt } from "../../consensus/types.js";
-import { decodeCheckedJson, encodeCheckedJson } from "../checked-json.js";
-import { type Files, replaceFile } from "../files.js";
-import type { LogStateImage } from "./log-state.js";
+import { MIB } from "../../../base/limits.ts";
+import type { Doubt } from "../../consensus/types.ts";
+import { decodeCheckedJson, encodeCheckedJson } from "../checked-json.ts";
+import { type Files, replaceFile } from "../files.ts";
+import type { LogStateImage } from "./log-state.ts";
 
 /**
  * The part of a log that is known to be on disk. Frames that follow this part in the files are valid only if the number

@@ -1,12 +1,12 @@
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { indexPlus, type LogIndex } from "../../../base/ids.js";
-import { KIB } from "../../../base/limits.js";
-import { FRAME_HEADER_BYTES_MAX, readFrameHeader } from "../../../base/records/frame-codec.js";
-import type { TailWindow } from "../cache/tail-window.js";
-import type { Files } from "../files.js";
-import type { EntryPlace, LogState } from "./log-state.js";
-import { corruptSegment, emptyIndex, SEGMENT_HEADER_BYTES, type Segment, segmentName } from "./segment.js";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { indexPlus, type LogIndex } from "../../../base/ids.ts";
+import { KIB } from "../../../base/limits.ts";
+import { FRAME_HEADER_BYTES_MAX, readFrameHeader } from "../../../base/records/frame-codec.ts";
+import type { TailWindow } from "../cache/tail-window.ts";
+import type { Files } from "../files.ts";
+import type { EntryPlace, LogState } from "./log-state.ts";
+import { corruptSegment, emptyIndex, SEGMENT_HEADER_BYTES, type Segment, segmentName } from "./segment.ts";
 
 /** The maximum size of a blocking read, in bytes. */
 const BLOCKING_BYTES = 256 * KIB;

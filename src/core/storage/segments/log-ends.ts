@@ -1,10 +1,10 @@
-import { crc32 } from "../../../base/algorithms/crc32.js";
-import { readInt64, writeInt64 } from "../../../base/algorithms/int64.js";
-import { type LogIndex, logIndex, replicaId, replicaSetId } from "../../../base/ids.js";
-import type { Clock } from "../../../base/ports.js";
-import type { Files, OpenFile } from "../files.js";
-import { type Note, NoteFile } from "../note-file.js";
-import { logKeyOf, type ReplicaRecord } from "../replica-store.js";
+import { crc32 } from "../../../base/algorithms/crc32.ts";
+import { readInt64, writeInt64 } from "../../../base/algorithms/int64.ts";
+import { type LogIndex, logIndex, replicaId, replicaSetId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports.ts";
+import type { Files, OpenFile } from "../files.ts";
+import { type Note, NoteFile } from "../note-file.ts";
+import { logKeyOf, type ReplicaRecord } from "../replica-store.ts";
 
 /** The end of the synced part of a log's segments: the last entry, and the number of the last write group. */
 export interface LogEnd {

@@ -1,10 +1,10 @@
-import type { Slots } from "../../../base/algorithms/slots.js";
-import { QuireError } from "../../../base/errors.js";
-import { indexPlus, type LogIndex } from "../../../base/ids.js";
-import { KIB, MIB } from "../../../base/limits.js";
-import { ownBuffer } from "../../../base/own-buffer.js";
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
+import type { Slots } from "../../../base/algorithms/slots.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { indexPlus, type LogIndex } from "../../../base/ids.ts";
+import { KIB, MIB } from "../../../base/limits.ts";
+import { ownBuffer } from "../../../base/own-buffer.ts";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import { endOffsetOf, type Frame } from "../../../base/records/frame.ts";
 import {
   asOutline,
   FRAME_HEADER_BYTES_MAX,
@@ -15,15 +15,15 @@ import {
   isContentIntact,
   isRecordIndexIntact,
   readFrameHeader,
-} from "../../../base/records/frame-codec.js";
-import type { TailWindow } from "../cache/tail-window.js";
-import { type OpenFile, readFully } from "../files.js";
-import { READ_SLACK_BYTES, type ReadDetail } from "../log.js";
-import type { LogState } from "./log-state.js";
-import type { OffsetIndex, Place } from "./offset-index.js";
-import type { OpenSegments } from "./open-segments.js";
-import { corruptSegment, type Segment } from "./segment.js";
-import { walkHeaders } from "./segment-walk.js";
+} from "../../../base/records/frame-codec.ts";
+import type { TailWindow } from "../cache/tail-window.ts";
+import { type OpenFile, readFully } from "../files.ts";
+import { READ_SLACK_BYTES, type ReadDetail } from "../log.ts";
+import type { LogState } from "./log-state.ts";
+import type { OffsetIndex, Place } from "./offset-index.ts";
+import type { OpenSegments } from "./open-segments.ts";
+import { corruptSegment, type Segment } from "./segment.ts";
+import { walkHeaders } from "./segment-walk.ts";
 
 /** The maximum size of a read call, in bytes. Only a single larger frame exceeds it. */
 const CHUNK_BYTES_MAX = 4 * MIB;

@@ -1,14 +1,14 @@
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { type LogIndex, logIndex, type Offset } from "../../../base/ids.js";
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
-import { firstWhere, frameWithOffset } from "../cache/tail-search.js";
-import type { TailWindow } from "../cache/tail-window.js";
-import { dropped, isDamage, type LogCallbacks, type ReadDetail } from "../log.js";
-import type { LogReader } from "./log-reader.js";
-import type { LogState } from "./log-state.js";
-import type { Segment } from "./segment.js";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { type LogIndex, logIndex, type Offset } from "../../../base/ids.ts";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import { endOffsetOf, type Frame } from "../../../base/records/frame.ts";
+import { firstWhere, frameWithOffset } from "../cache/tail-search.ts";
+import type { TailWindow } from "../cache/tail-window.ts";
+import { dropped, isDamage, type LogCallbacks, type ReadDetail } from "../log.ts";
+import type { LogReader } from "./log-reader.ts";
+import type { LogState } from "./log-state.ts";
+import type { Segment } from "./segment.ts";
 
 interface LogReadsOptions {
   readonly state: LogState;

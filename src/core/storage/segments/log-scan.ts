@@ -1,24 +1,24 @@
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import type { LogIndex } from "../../../base/ids.js";
-import { KIB } from "../../../base/limits.js";
-import { zeroedBuffer } from "../../../base/own-buffer.js";
-import type { FrameHeader } from "../../../base/records/frame-codec.js";
-import type { Doubt } from "../../consensus/types.js";
-import { type Files, type OpenFile, readFully, withFile } from "../files.js";
-import type { Checkpoint } from "./checkpoint.js";
-import type { LogEnd } from "./log-ends.js";
-import { type Durable, LogState } from "./log-state.js";
-import { OffsetIndex } from "./offset-index.js";
-import { doubtAfter, isPlausible, judgeHeader, provesDamage, type ScanPoint } from "./recovery-rules.js";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { LogIndex } from "../../../base/ids.ts";
+import { KIB } from "../../../base/limits.ts";
+import { zeroedBuffer } from "../../../base/own-buffer.ts";
+import type { FrameHeader } from "../../../base/records/frame-codec.ts";
+import type { Doubt } from "../../consensus/types.ts";
+import { type Files, type OpenFile, readFully, withFile } from "../files.ts";
+import type { Checkpoint } from "./checkpoint.ts";
+import type { LogEnd } from "./log-ends.ts";
+import { type Durable, LogState } from "./log-state.ts";
+import { OffsetIndex } from "./offset-index.ts";
+import { doubtAfter, isPlausible, judgeHeader, provesDamage, type ScanPoint } from "./recovery-rules.ts";
 import {
   decodeSegmentHeader,
   firstIndexesOf,
   SEGMENT_HEADER_BYTES,
   type SegmentStart,
   segmentName,
-} from "./segment.js";
-import { findHeaders, type ScanEnd, scanFrames } from "./segment-scan.js";
+} from "./segment.ts";
+import { findHeaders, type ScanEnd, scanFrames } from "./segment-scan.ts";
 
 const INDEX_EVERY_BYTES = 128 * KIB;
 

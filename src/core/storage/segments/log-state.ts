@@ -1,11 +1,11 @@
-import { assert } from "../../../base/assert.js";
-import { indexPlus, type LogIndex, logIndex, type Offset, offset, type Term } from "../../../base/ids.js";
-import { KIB } from "../../../base/limits.js";
-import type { Moment } from "../../../base/ports.js";
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
-import type { LogPosition, TermRun } from "../../consensus/types.js";
-import type { LogSettings, SegmentInfo } from "../log.js";
+import { assert } from "../../../base/assert.ts";
+import { indexPlus, type LogIndex, logIndex, type Offset, offset, type Term } from "../../../base/ids.ts";
+import { KIB } from "../../../base/limits.ts";
+import type { Moment } from "../../../base/ports.ts";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import { endOffsetOf, type Frame } from "../../../base/records/frame.ts";
+import type { LogPosition, TermRun } from "../../consensus/types.ts";
+import type { LogSettings, SegmentInfo } from "../log.ts";
 import {
   beginSegment,
   SEGMENT_HEADER_BYTES,
@@ -13,7 +13,7 @@ import {
   type SegmentExtent,
   type SegmentStart,
   segmentOfExtent,
-} from "./segment.js";
+} from "./segment.ts";
 
 /** The fields of a frame, or of its header, that `LogState` uses. */
 export type EntryExtent = Pick<Frame, "index" | "term" | "baseOffset" | "offsetSpan" | "batch">;

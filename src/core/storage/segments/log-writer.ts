@@ -1,20 +1,20 @@
-import { assert } from "../../../base/assert.js";
-import { indexPlus, type LogIndex, logIndex } from "../../../base/ids.js";
-import type { Clock, Histogram, Timer } from "../../../base/ports.js";
-import type { LogPosition } from "../../consensus/types.js";
-import type { TailWindow } from "../cache/tail-window.js";
-import type { Files } from "../files.js";
-import type { LogInJournal } from "../journal/log-in-journal.js";
-import type { LogSettings } from "../log.js";
-import type { CheckpointFile } from "./checkpoint.js";
-import type { EndNote } from "./log-ends.js";
-import type { Durable, LogState } from "./log-state.js";
-import type { OpenSegments } from "./open-segments.js";
-import { type PendingCut, removeCut } from "./pending-cut.js";
-import type { Segment } from "./segment.js";
-import { SegmentFile } from "./segment-file.js";
-import { takeWriteGroup } from "./write-group.js";
-import { hasEntries, type PendingGroup, WriteState } from "./write-state.js";
+import { assert } from "../../../base/assert.ts";
+import { indexPlus, type LogIndex, logIndex } from "../../../base/ids.ts";
+import type { Clock, Histogram, Timer } from "../../../base/ports.ts";
+import type { LogPosition } from "../../consensus/types.ts";
+import type { TailWindow } from "../cache/tail-window.ts";
+import type { Files } from "../files.ts";
+import type { LogInJournal } from "../journal/log-in-journal.ts";
+import type { LogSettings } from "../log.ts";
+import type { CheckpointFile } from "./checkpoint.ts";
+import type { EndNote } from "./log-ends.ts";
+import type { Durable, LogState } from "./log-state.ts";
+import type { OpenSegments } from "./open-segments.ts";
+import { type PendingCut, removeCut } from "./pending-cut.ts";
+import type { Segment } from "./segment.ts";
+import { SegmentFile } from "./segment-file.ts";
+import { takeWriteGroup } from "./write-group.ts";
+import { hasEntries, type PendingGroup, WriteState } from "./write-state.ts";
 
 interface LogWriterOptions {
   readonly files: Files;

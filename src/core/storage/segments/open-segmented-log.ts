@@ -1,8 +1,8 @@
-import { replayOf } from "../journal/replay.js";
-import { isDamage } from "../log.js";
-import { recoverLog } from "./recover-log.js";
-import { mergeDoubts } from "./recovery-rules.js";
-import { SegmentedLog, type SegmentedLogOptions } from "./segmented-log.js";
+import { replayOf } from "../journal/replay.ts";
+import { isDamage } from "../log.ts";
+import { recoverLog } from "./recover-log.ts";
+import { mergeDoubts } from "./recovery-rules.ts";
+import { SegmentedLog, type SegmentedLogOptions } from "./segmented-log.ts";
 
 /**
  * Opens a log in segment files, or creates it.

@@ -1,11 +1,11 @@
-import { Slots } from "../../../base/algorithms/slots.js";
-import { assert } from "../../../base/assert.js";
-import { KIB } from "../../../base/limits.js";
-import { decodeCheckedJson, encodeCheckedJson } from "../checked-json.js";
-import { type Files, type OpenFile, writeFile } from "../files.js";
-import { OffsetIndex } from "./offset-index.js";
-import { emptyIndex, indexName, SEGMENT_HEADER_BYTES, type Segment, segmentName } from "./segment.js";
-import { walkHeaders } from "./segment-walk.js";
+import { Slots } from "../../../base/algorithms/slots.ts";
+import { assert } from "../../../base/assert.ts";
+import { KIB } from "../../../base/limits.ts";
+import { decodeCheckedJson, encodeCheckedJson } from "../checked-json.ts";
+import { type Files, type OpenFile, writeFile } from "../files.ts";
+import { OffsetIndex } from "./offset-index.ts";
+import { emptyIndex, indexName, SEGMENT_HEADER_BYTES, type Segment, segmentName } from "./segment.ts";
+import { walkHeaders } from "./segment-walk.ts";
 
 /** The minimum distance between two frames in a rebuilt offset index, in bytes. */
 const REBUILT_EVERY_BYTES = 128 * KIB;

@@ -1,8 +1,8 @@
-import type { LogIndex } from "../../../base/ids.js";
-import { type Files, syncFile } from "../files.js";
-import type { EntryPlace, LogState } from "./log-state.js";
-import type { OpenSegments } from "./open-segments.js";
-import { indexName, type Segment, segmentName } from "./segment.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { type Files, syncFile } from "../files.ts";
+import type { EntryPlace, LogState } from "./log-state.ts";
+import type { OpenSegments } from "./open-segments.ts";
+import { indexName, type Segment, segmentName } from "./segment.ts";
 
 /** Truncated entries that have to be removed from a log's files before anything new is written. */
 export interface PendingCut {

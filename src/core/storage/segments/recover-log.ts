@@ -1,9 +1,9 @@
 import { dirname } from "node:path";
-import { QuireError } from "../../../base/errors.js";
-import { indexPlus, type LogIndex, logIndex, offset, term } from "../../../base/ids.js";
-import type { Doubt } from "../../consensus/types.js";
-import { type Files, writeFile } from "../files.js";
-import { SharedFolder } from "../shared-folder.js";
+import { QuireError } from "../../../base/errors.ts";
+import { indexPlus, type LogIndex, logIndex, offset, term } from "../../../base/ids.ts";
+import type { Doubt } from "../../consensus/types.ts";
+import { type Files, writeFile } from "../files.ts";
+import { SharedFolder } from "../shared-folder.ts";
 import {
   CHECKPOINT_FORMAT,
   CHECKPOINT_NAME,
@@ -11,13 +11,13 @@ import {
   decodeCheckpoint,
   FAILED_NAME,
   UNSURE_NAME,
-} from "./checkpoint.js";
-import type { LogEnd } from "./log-ends.js";
-import { LogScan, newerRelease } from "./log-scan.js";
-import type { Durable, LogState } from "./log-state.js";
-import { mergeDoubts } from "./recovery-rules.js";
-import { repairLog } from "./repair-log.js";
-import { firstIndexesOf } from "./segment.js";
+} from "./checkpoint.ts";
+import type { LogEnd } from "./log-ends.ts";
+import { LogScan, newerRelease } from "./log-scan.ts";
+import type { Durable, LogState } from "./log-state.ts";
+import { mergeDoubts } from "./recovery-rules.ts";
+import { repairLog } from "./repair-log.ts";
+import { firstIndexesOf } from "./segment.ts";
 
 export interface RecoveredLog {
   readonly state: LogState;

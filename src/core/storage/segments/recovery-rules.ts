@@ -9,9 +9,9 @@
  * not an interrupted write.
  */
 
-import { indexPlus, type LogIndex, type Offset, type Term } from "../../../base/ids.js";
-import type { FrameHeader } from "../../../base/records/frame-codec.js";
-import type { Doubt } from "../../consensus/types.js";
+import { indexPlus, type LogIndex, type Offset, type Term } from "../../../base/ids.ts";
+import type { FrameHeader } from "../../../base/records/frame-codec.ts";
+import type { Doubt } from "../../consensus/types.ts";
 
 /** The last entry that a scan has accepted. */
 export interface ScanPoint {

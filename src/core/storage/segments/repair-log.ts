@@ -1,8 +1,8 @@
-import { assert } from "../../../base/assert.js";
-import { KIB } from "../../../base/limits.js";
-import type { Doubt } from "../../consensus/types.js";
-import { DIRECT_BYTES_MIN } from "../disk/direct-write.js";
-import { type OpenFile, readFully, replaceFile, syncFile, withFile, writeFully } from "../files.js";
+import { assert } from "../../../base/assert.ts";
+import { KIB } from "../../../base/limits.ts";
+import type { Doubt } from "../../consensus/types.ts";
+import { DIRECT_BYTES_MIN } from "../disk/direct-write.ts";
+import { type OpenFile, readFully, replaceFile, syncFile, withFile, writeFully } from "../files.ts";
 import {
   CHECKPOINT_FORMAT,
   CHECKPOINT_NAME,
@@ -10,9 +10,9 @@ import {
   encodeCheckpoint,
   FAILED_NAME,
   UNSURE_NAME,
-} from "./checkpoint.js";
-import type { LogScan, LogScanOptions } from "./log-scan.js";
-import { indexName, segmentName, strayIndexesOf } from "./segment.js";
+} from "./checkpoint.ts";
+import type { LogScan, LogScanOptions } from "./log-scan.ts";
+import { indexName, segmentName, strayIndexesOf } from "./segment.ts";
 
 /**
  * The size of a write in `rewrite`, in bytes. It must be small enough to go through the page cache. A direct write

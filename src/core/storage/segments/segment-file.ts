@@ -1,10 +1,10 @@
-import { assert } from "../../../base/assert.js";
-import { logIndex } from "../../../base/ids.js";
-import type { Clock, Histogram } from "../../../base/ports.js";
-import { type Files, type OpenFile, writeFully } from "../files.js";
-import type { LogState } from "./log-state.js";
-import type { OpenSegments } from "./open-segments.js";
-import { type Segment, segmentName } from "./segment.js";
+import { assert } from "../../../base/assert.ts";
+import { logIndex } from "../../../base/ids.ts";
+import type { Clock, Histogram } from "../../../base/ports.ts";
+import { type Files, type OpenFile, writeFully } from "../files.ts";
+import type { LogState } from "./log-state.ts";
+import type { OpenSegments } from "./open-segments.ts";
+import { type Segment, segmentName } from "./segment.ts";
 
 interface SegmentFileOptions {
   readonly files: Files;

@@ -1,7 +1,7 @@
 /** Reads segments during recovery, when a file may contain bytes that are not frames. */
 
-import { MIB } from "../../../base/limits.js";
-import { ownBuffer } from "../../../base/own-buffer.js";
+import { MIB } from "../../../base/limits.ts";
+import { ownBuffer } from "../../../base/own-buffer.ts";
 import {
   contentAt,
   FRAME_HEADER_BYTES_MAX,
@@ -9,8 +9,8 @@ import {
   type FrameHeader,
   isContentIntact,
   readFrameHeader,
-} from "../../../base/records/frame-codec.js";
-import { type OpenFile, readFully } from "../files.js";
+} from "../../../base/records/frame-codec.ts";
+import { type OpenFile, readFully } from "../files.ts";
 
 const CHUNK_BYTES = MIB;
 

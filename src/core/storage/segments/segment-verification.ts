@@ -1,7 +1,7 @@
-import { logIndex } from "../../../base/ids.js";
-import { KIB } from "../../../base/limits.js";
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
+import { logIndex } from "../../../base/ids.ts";
+import { KIB } from "../../../base/limits.ts";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import { endOffsetOf, type Frame } from "../../../base/records/frame.ts";
 import {
   FRAME_HEADER_BYTES_MAX,
   type FrameHeader,
@@ -9,12 +9,12 @@ import {
   headerBytesOf,
   readFrameHeader,
   writeFrame,
-} from "../../../base/records/frame-codec.js";
-import type { Damage, NoCopy, VerifierHost } from "../log-verifier.js";
-import type { Durable, LogState } from "./log-state.js";
-import type { OffsetIndex, Place } from "./offset-index.js";
-import { decodeSegmentHeader, emptyIndex, encodeSegmentHeader, SEGMENT_HEADER_BYTES, type Segment } from "./segment.js";
-import type { UncachedFile } from "./uncached-file.js";
+} from "../../../base/records/frame-codec.ts";
+import type { Damage, NoCopy, VerifierHost } from "../log-verifier.ts";
+import type { Durable, LogState } from "./log-state.ts";
+import type { OffsetIndex, Place } from "./offset-index.ts";
+import { decodeSegmentHeader, emptyIndex, encodeSegmentHeader, SEGMENT_HEADER_BYTES, type Segment } from "./segment.ts";
+import type { UncachedFile } from "./uncached-file.ts";
 
 /** The number of small entries that are checked in about half a millisecond. */
 const ENTRIES_PER_STEP = 256;

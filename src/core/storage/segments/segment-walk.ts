@@ -1,11 +1,11 @@
-import { KIB } from "../../../base/limits.js";
+import { KIB } from "../../../base/limits.ts";
 import {
   FRAME_HEADER_BYTES_MAX,
   type FrameHeader,
   type HeaderProblem,
   readFrameHeader,
-} from "../../../base/records/frame-codec.js";
-import { type OpenFile, readFully } from "../files.js";
+} from "../../../base/records/frame-codec.ts";
+import { type OpenFile, readFully } from "../files.ts";
 
 const CHUNK_BYTES = 128 * KIB;
 

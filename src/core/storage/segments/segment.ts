@@ -15,11 +15,11 @@
  * | 60 | 4 | CRC-32 of bytes 0 to 59 |
  */
 
-import { crc32 } from "../../../base/algorithms/crc32.js";
-import { QuireError } from "../../../base/errors.js";
-import { type LogIndex, logIndex, type Offset, offset, type Term, term } from "../../../base/ids.js";
-import { zeroedBuffer } from "../../../base/own-buffer.js";
-import { OffsetIndex } from "./offset-index.js";
+import { crc32 } from "../../../base/algorithms/crc32.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { type LogIndex, logIndex, type Offset, offset, type Term, term } from "../../../base/ids.ts";
+import { zeroedBuffer } from "../../../base/own-buffer.ts";
+import { OffsetIndex } from "./offset-index.ts";
 
 export const SEGMENT_HEADER_BYTES = 64;
 const VERSION = 1;

@@ -1,17 +1,17 @@
-import { InvariantError } from "../../../base/assert.js";
-import { type LogIndex, logIndex } from "../../../base/ids.js";
-import { decodeCheckedJson } from "../checked-json.js";
-import { type Files, makeLastingFolder, syncFile, withFile, writeFully } from "../files.js";
-import { isDamage } from "../log.js";
-import type { Findings, LogVerifier, VerifiedSegment, VerifierHost } from "../log-verifier.js";
-import { CHECKPOINT_NAME, decodeCheckpoint } from "./checkpoint.js";
-import type { LogState } from "./log-state.js";
-import type { LogWriter } from "./log-writer.js";
-import type { OffsetIndex, Place } from "./offset-index.js";
-import type { OpenSegments } from "./open-segments.js";
-import { indexName, type Segment, segmentName } from "./segment.js";
-import { SegmentVerification, syncedEndOf } from "./segment-verification.js";
-import { UncachedFile } from "./uncached-file.js";
+import { InvariantError } from "../../../base/assert.ts";
+import { type LogIndex, logIndex } from "../../../base/ids.ts";
+import { decodeCheckedJson } from "../checked-json.ts";
+import { type Files, makeLastingFolder, syncFile, withFile, writeFully } from "../files.ts";
+import { isDamage } from "../log.ts";
+import type { Findings, LogVerifier, VerifiedSegment, VerifierHost } from "../log-verifier.ts";
+import { CHECKPOINT_NAME, decodeCheckpoint } from "./checkpoint.ts";
+import type { LogState } from "./log-state.ts";
+import type { LogWriter } from "./log-writer.ts";
+import type { OffsetIndex, Place } from "./offset-index.ts";
+import type { OpenSegments } from "./open-segments.ts";
+import { indexName, type Segment, segmentName } from "./segment.ts";
+import { SegmentVerification, syncedEndOf } from "./segment-verification.ts";
+import { UncachedFile } from "./uncached-file.ts";
 
 interface SegmentedVerifierOptions {
   readonly files: Files;

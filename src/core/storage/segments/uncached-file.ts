@@ -1,7 +1,7 @@
-import { crc32 } from "../../../base/algorithms/crc32.js";
-import { KIB } from "../../../base/limits.js";
-import { type Files, type OpenFile, readFully } from "../files.js";
-import { isDamage } from "../log.js";
+import { crc32 } from "../../../base/algorithms/crc32.ts";
+import { KIB } from "../../../base/limits.ts";
+import { type Files, type OpenFile, readFully } from "../files.ts";
+import { isDamage } from "../log.ts";
 
 /** The size of a read call. A disk serves it in about a millisecond, so a sync never waits long behind it. */
 const CHUNK_BYTES = 256 * KIB;

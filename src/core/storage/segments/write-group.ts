@@ -1,11 +1,11 @@
-import { assert } from "../../../base/assert.js";
-import { indexPlus, type LogIndex } from "../../../base/ids.js";
-import { MIB } from "../../../base/limits.js";
-import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
-import { frameBytes, headerBytesOf, type WriteGroupMark, writeFrameHeader } from "../../../base/records/frame-codec.js";
-import type { TailWindow } from "../cache/tail-window.js";
-import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, type Segment } from "./segment.js";
-import type { PendingGroup } from "./write-state.js";
+import { assert } from "../../../base/assert.ts";
+import { indexPlus, type LogIndex } from "../../../base/ids.ts";
+import { MIB } from "../../../base/limits.ts";
+import { endOffsetOf, type Frame } from "../../../base/records/frame.ts";
+import { frameBytes, headerBytesOf, type WriteGroupMark, writeFrameHeader } from "../../../base/records/frame-codec.ts";
+import type { TailWindow } from "../cache/tail-window.ts";
+import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, type Segment } from "./segment.ts";
+import type { PendingGroup } from "./write-state.ts";
 
 /**
  * A write group ends after this many chunks. One `writev` accepts at most 1,024. The difference leaves room for the

@@ -1,6 +1,6 @@
-import { type LogIndex, logIndex } from "../../../base/ids.js";
-import type { WriteGroupMark } from "../../../base/records/frame-codec.js";
-import type { Durable, EntryPlace } from "./log-state.js";
+import { type LogIndex, logIndex } from "../../../base/ids.ts";
+import type { WriteGroupMark } from "../../../base/records/frame-codec.ts";
+import type { Durable, EntryPlace } from "./log-state.ts";
 
 /**
  * The entries of a write group that is being written. A truncation during the write lowers `last` and `end`. If `last`

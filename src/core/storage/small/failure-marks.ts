@@ -1,5 +1,5 @@
 /** Marks failed small logs with a file, so that `quire doctor` finds them. */
-import { type Files, writeFile } from "../files.js";
+import { type Files, writeFile } from "../files.ts";
 
 /** Follows the key of a log in the name of its mark. */
 export const FAILURE_MARK_SUFFIX = ".failed";

@@ -4,10 +4,10 @@
  * the last pages of the image. The database has the checksums.
  */
 
-import { assert } from "../../../base/assert.js";
-import { KIB } from "../../../base/limits.js";
-import { ownBuffer } from "../../../base/own-buffer.js";
-import type { PageChange } from "../replica-store.js";
+import { assert } from "../../../base/assert.ts";
+import { KIB } from "../../../base/limits.ts";
+import { ownBuffer } from "../../../base/own-buffer.ts";
+import type { PageChange } from "../replica-store.ts";
 
 /** An append rewrites half a page on average, and the database keeps about 100 bytes in memory for each page. */
 const PAGE_BYTES = 2 * KIB;

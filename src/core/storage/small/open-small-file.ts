@@ -1,5 +1,5 @@
-import { type OpenFile, totalBytes } from "../files.js";
-import { isSegmentName } from "../segments/segment.js";
+import { type OpenFile, totalBytes } from "../files.ts";
+import { isSegmentName } from "../segments/segment.ts";
 
 /** A file in a `SmallFolder`. */
 export interface SmallFile {

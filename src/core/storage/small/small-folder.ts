@@ -1,9 +1,9 @@
-import { type Files, type OpenFile, type OpenMode, writeFile } from "../files.js";
-import type { ReplicaStore } from "../replica-store.js";
-import type { SharedFolder } from "../shared-folder.js";
-import { changedPages, decodeImage, encodeImage } from "./folder-image.js";
-import { OpenSmallFile, type SmallFile } from "./open-small-file.js";
-import type { SmallRoom } from "./small-room.js";
+import { type Files, type OpenFile, type OpenMode, writeFile } from "../files.ts";
+import type { ReplicaStore } from "../replica-store.ts";
+import type { SharedFolder } from "../shared-folder.ts";
+import { changedPages, decodeImage, encodeImage } from "./folder-image.ts";
+import { OpenSmallFile, type SmallFile } from "./open-small-file.ts";
+import type { SmallRoom } from "./small-room.ts";
 
 const NO_BYTES = Buffer.alloc(0);
 

@@ -1,9 +1,9 @@
-import type { FileSystemSpace, Files, OpenFile, OpenMode } from "../files.js";
-import type { ReplicaStore } from "../replica-store.js";
-import type { SharedFolder } from "../shared-folder.js";
-import { imageOfPages } from "./folder-image.js";
-import { SmallFolder, type SmallFolderParts } from "./small-folder.js";
-import { SmallRoom } from "./small-room.js";
+import type { FileSystemSpace, Files, OpenFile, OpenMode } from "../files.ts";
+import type { ReplicaStore } from "../replica-store.ts";
+import type { SharedFolder } from "../shared-folder.ts";
+import { imageOfPages } from "./folder-image.ts";
+import { SmallFolder, type SmallFolderParts } from "./small-folder.ts";
+import { SmallRoom } from "./small-room.ts";
 
 /** The room that a new log needs for its checkpoint and its first entries, in bytes. */
 const NEW_LOG_BYTES = 1_024;

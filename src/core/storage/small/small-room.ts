@@ -1,4 +1,4 @@
-import { MIB } from "../../../base/limits.js";
+import { MIB } from "../../../base/limits.ts";
 
 /** The size of the small logs of all open replicas together. They stay in memory. */
 const SMALL_LOGS_BYTES_MAX = 64 * MIB;

@@ -1,5 +1,5 @@
-import type { AmqpQueueDescription } from "../model/descriptions.js";
-import type { BindingSpec, ExchangeSpec, PolicySpec, VhostSpec } from "../model/topology.js";
+import type { AmqpQueueDescription } from "../model/descriptions.ts";
+import type { BindingSpec, ExchangeSpec, PolicySpec, VhostSpec } from "../model/topology.ts";
 
 /** Replaces the AMQP table of an object with JSON, such as `{ "x-message-ttl": 60000 }`. */
 type WithJson<Spec> = Omit<Spec, "arguments" | "authors"> & { readonly arguments: Readonly<Record<string, unknown>> };

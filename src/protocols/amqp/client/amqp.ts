@@ -1,28 +1,28 @@
-import { authorshipIn, type WithAuthorship } from "../../../base/access/authors.js";
-import { QuireError } from "../../../base/errors.js";
-import { type Feature, features } from "../../../base/feature-level.js";
-import type { ImportEntry, ImportOutcome } from "../../../base/import-entry.js";
-import { limits } from "../../../base/limits.js";
-import { requireFeature } from "../../../base/refusals.js";
-import { finish } from "../../../base/scheduler/sliced.js";
-import type { StatisticsPage } from "../../../client/admin/statistics-page.js";
-import { type CallLimits, type Calls, LIMIT_NAMES } from "../../../client/connection/calls.js";
-import type { ClientOptions } from "../../../client/options/connect-options.js";
-import { checkNames, checkNumber } from "../../../client/options/option-checks.js";
-import { plaintextError } from "../../../client/options/security-options.js";
-import type { Init } from "../../../wire/messages/messages.js";
-import type { UnaryMethod } from "../../../wire/method.js";
-import { clusterService } from "../../../wire/services.js";
-import { amqpLimits } from "../model/amqp-limits.js";
-import { amqpService } from "../model/amqp-rpcs.js";
-import { countOf, readDefinitions } from "../model/definitions-file.js";
-import { definitionsJson, lastingObjects, type ObjectLists } from "../model/definitions-json.js";
-import type { AmqpKind, AmqpObject } from "../model/descriptions.js";
-import type { AmqpGetMode } from "../model/get-modes.js";
-import { type ListedObjects, objectFrom, objectMessage } from "../model/object-messages.js";
-import { tableOfJson } from "../model/table-json.js";
-import type { FormerTtl } from "../model/topology.js";
-import { hasDetails } from "../model/vhost-details.js";
+import { authorshipIn, type WithAuthorship } from "../../../base/access/authors.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { type Feature, features } from "../../../base/feature-level.ts";
+import type { ImportEntry, ImportOutcome } from "../../../base/import-entry.ts";
+import { limits } from "../../../base/limits.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import { finish } from "../../../base/scheduler/sliced.ts";
+import type { StatisticsPage } from "../../../client/admin/statistics-page.ts";
+import { type CallLimits, type Calls, LIMIT_NAMES } from "../../../client/connection/calls.ts";
+import type { ClientOptions } from "../../../client/options/connect-options.ts";
+import { checkNames, checkNumber } from "../../../client/options/option-checks.ts";
+import { plaintextError } from "../../../client/options/security-options.ts";
+import type { Init } from "../../../wire/messages/messages.ts";
+import type { UnaryMethod } from "../../../wire/method.ts";
+import { clusterService } from "../../../wire/services.ts";
+import { amqpLimits } from "../model/amqp-limits.ts";
+import { amqpService } from "../model/amqp-rpcs.ts";
+import { countOf, readDefinitions } from "../model/definitions-file.ts";
+import { definitionsJson, lastingObjects, type ObjectLists } from "../model/definitions-json.ts";
+import type { AmqpKind, AmqpObject } from "../model/descriptions.ts";
+import type { AmqpGetMode } from "../model/get-modes.ts";
+import { type ListedObjects, objectFrom, objectMessage } from "../model/object-messages.ts";
+import { tableOfJson } from "../model/table-json.ts";
+import type { FormerTtl } from "../model/topology.ts";
+import { hasDetails } from "../model/vhost-details.ts";
 import type {
   AmqpDeclarations,
   AmqpDetails,
@@ -32,9 +32,9 @@ import type {
   AmqpNewMessage,
   AmqpObjects,
   AmqpQueueStorage,
-} from "./amqp-description.js";
-import { detailsOf, gotMessageOf, nameOf, newMessageOf, withJson } from "./conversions.js";
-import { definitionsParts } from "./definitions-parts.js";
+} from "./amqp-description.ts";
+import { detailsOf, gotMessageOf, nameOf, newMessageOf, withJson } from "./conversions.ts";
+import { definitionsParts } from "./definitions-parts.ts";
 
 export interface ListAmqpOptions extends CallLimits {
   /** Default: all virtual hosts. */

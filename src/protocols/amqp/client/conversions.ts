@@ -1,11 +1,11 @@
 /** Converts between the client's types for AMQP and the messages of amqp.proto. */
-import { checkNames } from "../../../client/options/option-checks.js";
-import type * as messages from "../../../wire/generated/messages.js";
-import type { AmqpKind } from "../model/descriptions.js";
-import { type ListedObjects, objectFrom, parseObject } from "../model/object-messages.js";
-import { jsonOfTable } from "../model/table-json.js";
-import type { AmqpName } from "../model/topology.js";
-import type { AmqpDetails, AmqpGotMessage, AmqpNames, AmqpNewMessage, AmqpObjects } from "./amqp-description.js";
+import { checkNames } from "../../../client/options/option-checks.ts";
+import type * as messages from "../../../wire/generated/messages.ts";
+import type { AmqpKind } from "../model/descriptions.ts";
+import { type ListedObjects, objectFrom, parseObject } from "../model/object-messages.ts";
+import { jsonOfTable } from "../model/table-json.ts";
+import type { AmqpName } from "../model/topology.ts";
+import type { AmqpDetails, AmqpGotMessage, AmqpNames, AmqpNewMessage, AmqpObjects } from "./amqp-description.ts";
 
 /** @internal */
 export function nameOf(method: string, at: AmqpNames["queue"]): AmqpName {

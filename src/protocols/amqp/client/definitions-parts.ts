@@ -1,6 +1,6 @@
-import { groupBy } from "../../../base/algorithms/group-by.js";
-import { amqpLimits } from "../model/amqp-limits.js";
-import { type DefinitionsFile, type FileEntry, LIST_NAMES, type ListName } from "../model/definitions-file.js";
+import { groupBy } from "../../../base/algorithms/group-by.ts";
+import { amqpLimits } from "../model/amqp-limits.ts";
+import { type DefinitionsFile, type FileEntry, LIST_NAMES, type ListName } from "../model/definitions-file.ts";
 
 type Entry = FileEntry<ListName>;
 type Placed = readonly [list: ListName, entry: Entry];

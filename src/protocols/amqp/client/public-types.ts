@@ -1,10 +1,10 @@
 /** The types that the package exports for AMQP. */
 
-export type { ImportEntry, ImportOutcome } from "../../../base/import-entry.js";
-export type { AmqpKind } from "../model/descriptions.js";
-export type { AmqpGetMode } from "../model/get-modes.js";
-export type { AmqpName } from "../model/topology.js";
-export type { AmqpAdmin, AmqpPageOptions, ImportDefinitionsOptions, ListAmqpOptions } from "./amqp.js";
+export type { ImportEntry, ImportOutcome } from "../../../base/import-entry.ts";
+export type { AmqpKind } from "../model/descriptions.ts";
+export type { AmqpGetMode } from "../model/get-modes.ts";
+export type { AmqpName } from "../model/topology.ts";
+export type { AmqpAdmin, AmqpPageOptions, ImportDefinitionsOptions, ListAmqpOptions } from "./amqp.ts";
 export type {
   AmqpDeclarations,
   AmqpDetails,
@@ -14,4 +14,4 @@ export type {
   AmqpNewMessage,
   AmqpObjects,
   AmqpQueueStorage,
-} from "./amqp-description.js";
+} from "./amqp-description.ts";

@@ -1,14 +1,14 @@
-import { metricsOf } from "../../../base/metrics/metrics-of.js";
-import type { Listener, ListenerParts, SocketListener } from "../../../server/listener/listener.js";
-import { amqpMetrics } from "../model/amqp-metrics.js";
-import type { AmqpRouting } from "../service/amqp-routing.js";
-import type { AmqpView } from "../state/amqp-info.js";
-import { amqpOf } from "../state/local-amqp.js";
-import { createParts } from "./channel/create-parts.js";
-import type { AmqpEdge } from "./connection/amqp-edge.js";
-import { Connection } from "./connection/connection.js";
-import { InputBudget } from "./connection/input-memory.js";
-import { type ServerIdentity, serverPropertiesOf } from "./server-properties.js";
+import { metricsOf } from "../../../base/metrics/metrics-of.ts";
+import type { Listener, ListenerParts, SocketListener } from "../../../server/listener/listener.ts";
+import { amqpMetrics } from "../model/amqp-metrics.ts";
+import type { AmqpRouting } from "../service/amqp-routing.ts";
+import type { AmqpView } from "../state/amqp-info.ts";
+import { amqpOf } from "../state/local-amqp.ts";
+import { createParts } from "./channel/create-parts.ts";
+import type { AmqpEdge } from "./connection/amqp-edge.ts";
+import { Connection } from "./connection/connection.ts";
+import { InputBudget } from "./connection/input-memory.ts";
+import { type ServerIdentity, serverPropertiesOf } from "./server-properties.ts";
 
 const LOGIN_MESSAGES = {
   credentialsRequired: "this broker requires a login; give the client a user and a password, or a certificate",

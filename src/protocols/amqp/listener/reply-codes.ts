@@ -3,11 +3,11 @@
  * them.
  */
 
-import { type GrpcStatusName, type QuireError, type Reason, toQuireError } from "../../../base/errors.js";
-import { type CloseReason, ConnectionRefusal } from "../../../server/listener/connection-refusal.js";
-import { amqpLimits } from "../model/amqp-limits.js";
-import { bytesOf, textOf } from "../model/short-text.js";
-import { METHODS, type Method, type MethodKind } from "./codec/methods.js";
+import { type GrpcStatusName, type QuireError, type Reason, toQuireError } from "../../../base/errors.ts";
+import { type CloseReason, ConnectionRefusal } from "../../../server/listener/connection-refusal.ts";
+import { amqpLimits } from "../model/amqp-limits.ts";
+import { bytesOf, textOf } from "../model/short-text.ts";
+import { METHODS, type Method, type MethodKind } from "./codec/methods.ts";
 
 export const REPLY_CODES = {
   NO_ROUTE: 312,

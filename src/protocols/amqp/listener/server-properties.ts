@@ -1,5 +1,5 @@
 /** The description of the broker in `connection.start`, and what clients conclude from it. */
-import { type FieldTable, textField } from "../model/field-table.js";
+import { type FieldTable, textField } from "../model/field-table.ts";
 
 /** The product and version that the broker reports. */
 export interface ServerIdentity {

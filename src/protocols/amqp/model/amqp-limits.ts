@@ -1,5 +1,5 @@
 /** The limits of AMQP. Sizes and counts are maxima. */
-import { KIB, MIB } from "../../../base/limits.js";
+import { KIB, MIB } from "../../../base/limits.ts";
 
 export const amqpLimits = {
   /** The size of a name, a routing key or a property: a short string of the protocol. */

@@ -1,4 +1,4 @@
-import { rabbitmqMetrics } from "./rabbitmq-metrics.js";
+import { rabbitmqMetrics } from "./rabbitmq-metrics.ts";
 
 /** The metrics of AMQP. */
 export const amqpMetrics = {

@@ -2,9 +2,9 @@
  * The permissions of AMQP as access rules. RabbitMQ's `configure` is `create` and `delete`; `write` and `read` keep
  * their names.
  */
-import type { Operation, Permission } from "../../../base/access/access.js";
-import { ruleNameOf, ruleNameOfVhost } from "../../../base/access/scoped-rule-names.js";
-import type { AmqpName } from "./topology.js";
+import type { Operation, Permission } from "../../../base/access/access.ts";
+import { ruleNameOf, ruleNameOfVhost } from "../../../base/access/scoped-rule-names.ts";
+import type { AmqpName } from "./topology.ts";
 
 /** The name of the default exchange in rules, as in RabbitMQ. */
 export const DEFAULT_EXCHANGE_NAME = "amq.default";

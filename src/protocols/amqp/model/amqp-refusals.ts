@@ -1,6 +1,6 @@
 /** The refusals of AMQP requests. Their texts begin like those of RabbitMQ, because some clients search them. */
-import { QuireError } from "../../../base/errors.js";
-import type { AmqpName } from "./topology.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { AmqpName } from "./topology.ts";
 
 export const describeObject = (kind: "queue" | "exchange" | "policy", { vhost, name }: AmqpName): string =>
   `${kind} '${name}' in vhost '${vhost}'`;

@@ -1,14 +1,14 @@
 /** The listener and the settings of AMQP. */
-import { features } from "../../../base/feature-level.js";
-import { formerly } from "../../../base/settings/compatibility.js";
-import { address, choice, duration, text, yesOrNo } from "../../../base/settings/kinds.js";
+import { features } from "../../../base/feature-level.ts";
+import { formerly } from "../../../base/settings/compatibility.ts";
+import { address, choice, duration, text, yesOrNo } from "../../../base/settings/kinds.ts";
 import {
   type HasProtocols,
   type ManagementPort,
   type ProtocolSettings,
   type SectionOf,
   sectionOf,
-} from "../../../base/settings/protocol-settings.js";
+} from "../../../base/settings/protocol-settings.ts";
 
 export const AMQP_MANAGEMENT: ManagementPort = {
   name: "amqp-management",

@@ -1,5 +1,5 @@
-import { encodeTable } from "./table-codec.js";
-import type { BindingSpec } from "./topology.js";
+import { encodeTable } from "./table-codec.ts";
+import type { BindingSpec } from "./topology.ts";
 
 /**
  * Identifies a binding within its virtual host. As in RabbitMQ, the order of the arguments does not count, but their

@@ -1,10 +1,10 @@
 /** The arguments and binding keys of a consistent-hash exchange. */
-import { preconditionFailed } from "./amqp-refusals.js";
-import { comparableOf, typeNameOf } from "./equivalence.js";
-import { fieldOf, stringOf } from "./field-table.js";
-import type { AmqpMessage } from "./message.js";
-import { bytesOf } from "./short-text.js";
-import type { ExchangeSpec } from "./topology.js";
+import { preconditionFailed } from "./amqp-refusals.ts";
+import { comparableOf, typeNameOf } from "./equivalence.ts";
+import { fieldOf, stringOf } from "./field-table.ts";
+import type { AmqpMessage } from "./message.ts";
+import { bytesOf } from "./short-text.ts";
+import type { ExchangeSpec } from "./topology.ts";
 
 export const HASH_ARGUMENTS = ["hash-header", "hash-property"];
 

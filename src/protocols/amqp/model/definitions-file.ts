@@ -3,14 +3,14 @@
  * each release of RabbitMQ adds some.
  */
 
-import { QuireError } from "../../../base/errors.js";
-import { isJsonObject } from "../../../base/is-json-object.js";
-import { finish, type Sliced } from "../../../base/scheduler/sliced.js";
-import { shown } from "../../../base/shown.js";
-import { sortedJson } from "../../../base/sorted-json.js";
-import { tableOfJson } from "./table-json.js";
-import { QUEUE_TYPES, type QueueType, type VhostDetails } from "./topology.js";
-import { type NamedLimits, USER_LIMITS, VHOST_LIMITS } from "./vhost-details.js";
+import { QuireError } from "../../../base/errors.ts";
+import { isJsonObject } from "../../../base/is-json-object.ts";
+import { finish, type Sliced } from "../../../base/scheduler/sliced.ts";
+import { shown } from "../../../base/shown.ts";
+import { sortedJson } from "../../../base/sorted-json.ts";
+import { tableOfJson } from "./table-json.ts";
+import { QUEUE_TYPES, type QueueType, type VhostDetails } from "./topology.ts";
+import { type NamedLimits, USER_LIMITS, VHOST_LIMITS } from "./vhost-details.ts";
 
 type Json = Readonly<Record<string, unknown>>;
 

@@ -1,11 +1,11 @@
 /** Writes objects in the JSON of RabbitMQ's definitions. Its management API has the same fields. */
 
-import { filterSliced, mapSliced, type Sliced, scan } from "../../../base/scheduler/sliced.js";
-import { type AmqpKind, type AmqpQueuePlace, type AmqpSpecs, isBuiltIn, keyOfName } from "./descriptions.js";
-import { queueTypeOf } from "./queue-rules.js";
-import { jsonOfTable } from "./table-json.js";
-import type { AmqpQueueSpec, BindingSpec, ExchangeSpec, PolicySpec, VhostSpec } from "./topology.js";
-import { limitsOfDetails } from "./vhost-details.js";
+import { filterSliced, mapSliced, type Sliced, scan } from "../../../base/scheduler/sliced.ts";
+import { type AmqpKind, type AmqpQueuePlace, type AmqpSpecs, isBuiltIn, keyOfName } from "./descriptions.ts";
+import { queueTypeOf } from "./queue-rules.ts";
+import { jsonOfTable } from "./table-json.ts";
+import type { AmqpQueueSpec, BindingSpec, ExchangeSpec, PolicySpec, VhostSpec } from "./topology.ts";
+import { limitsOfDetails } from "./vhost-details.ts";
 
 /**
  * Describes a virtual host like RabbitMQ. RabbitMQ imports these fields from `metadata`, and shows them in both places.

@@ -1,7 +1,7 @@
 /** The AMQP objects as operators see them. */
-import { sortedJson } from "../../../base/sorted-json.js";
-import { jsonOfTable } from "./table-json.js";
-import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeSpec, PolicySpec, VhostSpec } from "./topology.js";
+import { sortedJson } from "../../../base/sorted-json.ts";
+import { jsonOfTable } from "./table-json.ts";
+import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeSpec, PolicySpec, VhostSpec } from "./topology.ts";
 
 /** In the order in which they can be created. Policies come before queues, so that no queue runs without its limits. */
 export const AMQP_KINDS = ["vhost", "policy", "exchange", "queue", "binding"] as const;

@@ -1,9 +1,9 @@
 /** Compares a declaration with the object that exists. The refusals have RabbitMQ's texts. */
-import { describeObject, preconditionFailed } from "./amqp-refusals.js";
-import { type FieldTable, type FieldValue, fieldOf, integerOf } from "./field-table.js";
-import { encodeTable } from "./table-codec.js";
-import { jsonOfField } from "./table-json.js";
-import type { AmqpName } from "./topology.js";
+import { describeObject, preconditionFailed } from "./amqp-refusals.ts";
+import { type FieldTable, type FieldValue, fieldOf, integerOf } from "./field-table.ts";
+import { encodeTable } from "./table-codec.ts";
+import { jsonOfField } from "./table-json.ts";
+import type { AmqpName } from "./topology.ts";
 
 type Kind = "queue" | "exchange";
 

@@ -1,14 +1,14 @@
 /** Checks the declarations of exchanges and their bindings. */
 
-import { features } from "../../../base/feature-level.js";
-import { requireFeature } from "../../../base/refusals.js";
-import { describeObject, preconditionFailed } from "./amqp-refusals.js";
-import { checkWeight, hashedBytesOf } from "./consistent-hash.js";
-import { checkSameArguments, checkSameProperty, shownField, typeNameOf } from "./equivalence.js";
-import { fieldOf, stringOf } from "./field-table.js";
-import { ALTERNATE_EXCHANGE } from "./policy-definition.js";
-import { checkArgumentsSize } from "./queue-rules.js";
-import { type BindingSpec, EXCHANGE_TYPES, type ExchangeSpec, type ExchangeType } from "./topology.js";
+import { features } from "../../../base/feature-level.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import { describeObject, preconditionFailed } from "./amqp-refusals.ts";
+import { checkWeight, hashedBytesOf } from "./consistent-hash.ts";
+import { checkSameArguments, checkSameProperty, shownField, typeNameOf } from "./equivalence.ts";
+import { fieldOf, stringOf } from "./field-table.ts";
+import { ALTERNATE_EXCHANGE } from "./policy-definition.ts";
+import { checkArgumentsSize } from "./queue-rules.ts";
+import { type BindingSpec, EXCHANGE_TYPES, type ExchangeSpec, type ExchangeType } from "./topology.ts";
 
 export type RoutingType = Exclude<ExchangeType, "x-delayed-message">;
 

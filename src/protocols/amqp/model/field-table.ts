@@ -2,7 +2,7 @@
  * AMQP's tables, which hold headers and arguments. Each value keeps its type on the wire, so that a table is written as
  * it was read.
  */
-import { bytesOf, textOf } from "./short-text.js";
+import { bytesOf, textOf } from "./short-text.ts";
 
 /**
  * The letters are those of RabbitMQ, which differ from the specification (https://www.rabbitmq.com/amqp-0-9-1-errata,

@@ -1,6 +1,6 @@
 /** Reads single values in the JSON of operators. Each function throws INVALID_FIELD. */
-import { QuireError } from "../../../base/errors.js";
-import { amqpLimits } from "./amqp-limits.js";
+import { QuireError } from "../../../base/errors.ts";
+import { amqpLimits } from "./amqp-limits.ts";
 
 export const invalidField = (problem: string): QuireError => new QuireError("INVALID_FIELD", problem);
 

@@ -1,6 +1,6 @@
-import type { AmqpMessage, MessageProperties } from "./message.js";
-import { byteLengthOf } from "./short-text.js";
-import { tableBytes } from "./table-codec.js";
+import type { AmqpMessage, MessageProperties } from "./message.ts";
+import { byteLengthOf } from "./short-text.ts";
+import { tableBytes } from "./table-codec.ts";
 
 /** The size of a message's body and encoded headers. */
 export const messageBytes = ({ body, properties: { headers = [] } }: AmqpMessage): number =>

@@ -1,6 +1,6 @@
-import { queueLimits } from "../../../base/limits.js";
-import { fieldOf, integerOf } from "./field-table.js";
-import type { AmqpMessage } from "./message.js";
+import { queueLimits } from "../../../base/limits.ts";
+import { fieldOf, integerOf } from "./field-table.ts";
+import type { AmqpMessage } from "./message.ts";
 
 /**
  * Returns the header `x-delay` in milliseconds, or 0. Like RabbitMQ's plugin, this accepts floats and digits in a

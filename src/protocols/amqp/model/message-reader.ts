@@ -1,7 +1,7 @@
 /** Reads the records of a lease as messages. */
-import { fieldSize, RecordsCursor } from "../../../wire/codecs/records-codec.js";
-import type { AmqpMessage } from "./message.js";
-import { messageOfRecord } from "./message-record.js";
+import { fieldSize, RecordsCursor } from "../../../wire/codecs/records-codec.ts";
+import type { AmqpMessage } from "./message.ts";
+import { messageOfRecord } from "./message-record.ts";
 
 /**
  * The messages of one publisher often differ only in their bodies. Such a message shares the decoded properties of its

@@ -6,14 +6,14 @@
  * `amqp-types`, an AMQP table, from which it is restored exactly. JSON with a list of types is not enough: it rounds
  * large integers, reorders keys, and cannot hold bytes.
  */
-import { QuireError } from "../../../base/errors.js";
-import { limits } from "../../../base/limits.js";
-import { amqpLimits } from "./amqp-limits.js";
-import type { Field, FieldTable, FieldValue } from "./field-table.js";
-import type { AmqpMessage, MessageProperties } from "./message.js";
-import { bytesOf, hasEscapedBytes, recurringTextOf } from "./short-text.js";
-import { encodeTable, readTable } from "./table-codec.js";
-import { jsonOfField } from "./table-json.js";
+import { QuireError } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
+import { amqpLimits } from "./amqp-limits.ts";
+import type { Field, FieldTable, FieldValue } from "./field-table.ts";
+import type { AmqpMessage, MessageProperties } from "./message.ts";
+import { bytesOf, hasEscapedBytes, recurringTextOf } from "./short-text.ts";
+import { encodeTable, readTable } from "./table-codec.ts";
+import { jsonOfField } from "./table-json.ts";
 
 export interface RecordHeader {
   readonly key: string;

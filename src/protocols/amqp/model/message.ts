@@ -1,4 +1,4 @@
-import type { FieldTable } from "./field-table.js";
+import type { FieldTable } from "./field-table.ts";
 
 /**
  * The properties of class `basic`, in their order on the wire. An absent property differs from an empty one. Texts are

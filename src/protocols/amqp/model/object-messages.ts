@@ -1,8 +1,8 @@
 /** Converts AMQP objects to the messages of amqp.proto and back. */
 
-import { QuireError } from "../../../base/errors.js";
-import { isJsonObject } from "../../../base/is-json-object.js";
-import { shown } from "../../../base/shown.js";
+import { QuireError } from "../../../base/errors.ts";
+import { isJsonObject } from "../../../base/is-json-object.ts";
+import { shown } from "../../../base/shown.ts";
 import type {
   AmqpArgumentsMessage,
   AmqpBindingMessage,
@@ -11,16 +11,16 @@ import type {
   AmqpPolicyMessage,
   AmqpQueueMessage,
   AmqpVhostMessage,
-} from "../../../wire/generated/messages.js";
-import type { Init } from "../../../wire/messages/messages.js";
-import { amqpLimits } from "./amqp-limits.js";
-import type { AmqpKind, AmqpObject, AmqpQueueDescription, AmqpSpecs } from "./descriptions.js";
-import type { FieldTable } from "./field-table.js";
-import { ttlPeriod } from "./queue-ttl.js";
-import { encodeTable, readTable } from "./table-codec.js";
-import { jsonOfTable, tableOfJson } from "./table-json.js";
-import type { BindingSpec, ExchangeType, FormerTtl, PolicySpec, QueueType } from "./topology.js";
-import { givenDetails } from "./vhost-details.js";
+} from "../../../wire/generated/messages.ts";
+import type { Init } from "../../../wire/messages/messages.ts";
+import { amqpLimits } from "./amqp-limits.ts";
+import type { AmqpKind, AmqpObject, AmqpQueueDescription, AmqpSpecs } from "./descriptions.ts";
+import type { FieldTable } from "./field-table.ts";
+import { ttlPeriod } from "./queue-ttl.ts";
+import { encodeTable, readTable } from "./table-codec.ts";
+import { jsonOfTable, tableOfJson } from "./table-json.ts";
+import type { BindingSpec, ExchangeType, FormerTtl, PolicySpec, QueueType } from "./topology.ts";
+import { givenDetails } from "./vhost-details.ts";
 
 interface Messages {
   readonly vhost: AmqpVhostMessage;

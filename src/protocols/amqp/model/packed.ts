@@ -1,7 +1,7 @@
 /** Declarations in JSON, for the cluster metadata and for messages between brokers. */
-import { ownCopy } from "../../../base/own-buffer.js";
-import type { FieldTable } from "./field-table.js";
-import { encodeTable, readTable } from "./table-codec.js";
+import { ownCopy } from "../../../base/own-buffer.ts";
+import type { FieldTable } from "./field-table.ts";
+import { encodeTable, readTable } from "./table-codec.ts";
 
 interface WithArguments {
   readonly arguments: FieldTable;

@@ -1,9 +1,9 @@
 /** The keys of policies, and the queues and exchanges to which a policy can apply. */
-import { amqpLimits } from "./amqp-limits.js";
-import { describeObject, preconditionFailed } from "./amqp-refusals.js";
-import { checkName, QUEUE_ARGUMENTS } from "./queue-arguments.js";
-import { tableOfJson } from "./table-json.js";
-import type { PolicySpec, QueueRules, QueueType, RevisedPolicy } from "./topology.js";
+import { amqpLimits } from "./amqp-limits.ts";
+import { describeObject, preconditionFailed } from "./amqp-refusals.ts";
+import { checkName, QUEUE_ARGUMENTS } from "./queue-arguments.ts";
+import { tableOfJson } from "./table-json.ts";
+import type { PolicySpec, QueueRules, QueueType, RevisedPolicy } from "./topology.ts";
 
 export type PolicyTarget = "exchange" | QueueRules["type"];
 

@@ -1,6 +1,6 @@
 /** Converts the priority of a message to the options of its job (base/queues/fine-priority.ts). */
-import { queueLimits } from "../../../base/limits.js";
-import type { QueueRules } from "./topology.js";
+import { queueLimits } from "../../../base/limits.ts";
+import type { QueueRules } from "./topology.ts";
 
 /**
  * RabbitMQ 4.0 to 4.2 treat a message without a priority like those up to 4, and 4.3 tells higher ones apart up to 31.

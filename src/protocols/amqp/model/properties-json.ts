@@ -1,9 +1,9 @@
 /** Converts between the properties of a message and the JSON of RabbitMQ's HTTP API. */
-import { amqpLimits } from "./amqp-limits.js";
-import { invalidField, objectOf, shortText, wholeNumber } from "./json-fields.js";
-import type { MessageProperties } from "./message.js";
-import { headerFrameBytes } from "./message-bytes.js";
-import { jsonOfTable, tableOfJson } from "./table-json.js";
+import { amqpLimits } from "./amqp-limits.ts";
+import { invalidField, objectOf, shortText, wholeNumber } from "./json-fields.ts";
+import type { MessageProperties } from "./message.ts";
+import { headerFrameBytes } from "./message-bytes.ts";
+import { jsonOfTable, tableOfJson } from "./table-json.ts";
 
 const TEXT_PROPERTIES = [
   "contentType",

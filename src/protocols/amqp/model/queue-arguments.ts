@@ -2,12 +2,12 @@
  * The arguments of queues that RabbitMQ knows, with its checks. A policy names the same settings without `x-`. Other
  * arguments are stored and ignored.
  */
-import { amqpLimits } from "./amqp-limits.js";
-import { typeNameOf } from "./equivalence.js";
-import { type FieldTable, type FieldValue, fieldOf, integerOf } from "./field-table.js";
-import { intervalMsOf } from "./interval.js";
-import { textOf } from "./short-text.js";
-import type { QueueRules } from "./topology.js";
+import { amqpLimits } from "./amqp-limits.ts";
+import { typeNameOf } from "./equivalence.ts";
+import { type FieldTable, type FieldValue, fieldOf, integerOf } from "./field-table.ts";
+import { intervalMsOf } from "./interval.ts";
+import { textOf } from "./short-text.ts";
+import type { QueueRules } from "./topology.ts";
 
 /** Returns RabbitMQ's term for the problem, or undefined for a valid value. */
 type Check = (field: FieldValue) => string | undefined;

@@ -1,13 +1,13 @@
 /** Checks the declarations of queues, and derives their rules. Stored and temporary queues share these functions. */
-import { features, supports } from "../../../base/feature-level.js";
-import { amqpLimits } from "./amqp-limits.js";
-import { describeObject, preconditionFailed, queueLocked } from "./amqp-refusals.js";
-import { checkSameArguments, checkSameProperty, shownField } from "./equivalence.js";
-import { type FieldTable, type FieldValue, fieldOf, integerOf, stringOf, textField, withField } from "./field-table.js";
-import { intervalMsOf } from "./interval.js";
-import { QUEUE_ARGUMENTS } from "./queue-arguments.js";
-import { tableBytes } from "./table-codec.js";
-import { tableOfJson } from "./table-json.js";
+import { features, supports } from "../../../base/feature-level.ts";
+import { amqpLimits } from "./amqp-limits.ts";
+import { describeObject, preconditionFailed, queueLocked } from "./amqp-refusals.ts";
+import { checkSameArguments, checkSameProperty, shownField } from "./equivalence.ts";
+import { type FieldTable, type FieldValue, fieldOf, integerOf, stringOf, textField, withField } from "./field-table.ts";
+import { intervalMsOf } from "./interval.ts";
+import { QUEUE_ARGUMENTS } from "./queue-arguments.ts";
+import { tableBytes } from "./table-codec.ts";
+import { tableOfJson } from "./table-json.ts";
 import {
   type AmqpName,
   type AmqpQueueSpec,
@@ -15,7 +15,7 @@ import {
   type QueueRules,
   type QueueType,
   type RevisedPolicy,
-} from "./topology.js";
+} from "./topology.ts";
 
 const QUEUE_TYPE = "x-queue-type";
 const QUORUM_DELIVERY_LIMIT = 20;

@@ -2,8 +2,8 @@
  * As in RabbitMQ, a message keeps the TTL that its queue had when it arrived. A stored queue remembers its former TTLs
  * for that. A TTL in each record would cost a mark for each message, and the records of other protocols would lack it.
  */
-import { amqpLimits } from "./amqp-limits.js";
-import type { FormerTtl, QueueRules } from "./topology.js";
+import { amqpLimits } from "./amqp-limits.ts";
+import type { FormerTtl, QueueRules } from "./topology.ts";
 
 export type QueueTtls = Pick<QueueRules, "messageTtlMs" | "formerTtls">;
 

@@ -1,6 +1,6 @@
 /** The routing keys of a message: its own, and those in the headers `CC` and `BCC`. */
-import { type FieldTable, fieldOf, stringOf, withoutField } from "./field-table.js";
-import type { AmqpMessage } from "./message.js";
+import { type FieldTable, fieldOf, stringOf, withoutField } from "./field-table.ts";
+import type { AmqpMessage } from "./message.ts";
 
 /** Returns the strings in an array of a table. */
 export function keysIn(table: FieldTable | undefined, name: string): string[] {

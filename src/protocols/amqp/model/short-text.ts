@@ -4,7 +4,7 @@
  * yields.
  */
 import { isUtf8 } from "node:buffer";
-import { recentText } from "../../../base/text/recent-text.js";
+import { recentText } from "../../../base/text/recent-text.ts";
 
 const ESCAPE = 0xdc00;
 const ESCAPED = /[\udc80-\udcff]/u;

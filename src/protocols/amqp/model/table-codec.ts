@@ -1,9 +1,9 @@
 /** Reads and writes the fields of a table. The four bytes of its length are left to the caller. */
-import { unreachable } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { amqpLimits } from "./amqp-limits.js";
-import type { Field, FieldTable, FieldValue } from "./field-table.js";
-import { byteLengthOf, textOf, writeShortText } from "./short-text.js";
+import { unreachable } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { amqpLimits } from "./amqp-limits.ts";
+import type { Field, FieldTable, FieldValue } from "./field-table.ts";
+import { byteLengthOf, textOf, writeShortText } from "./short-text.ts";
 
 const FIXED_BYTES = { t: 1, b: 1, B: 1, s: 2, u: 2, I: 4, i: 4, f: 4, d: 8, l: 8, L: 8, T: 8, D: 5, V: 0 } as const;
 const LENGTH_BYTES = 4;

@@ -3,11 +3,11 @@
  * widths of numbers.
  */
 import { isUtf8 } from "node:buffer";
-import { QuireError } from "../../../base/errors.js";
-import { shown } from "../../../base/shown.js";
-import { amqpLimits } from "./amqp-limits.js";
-import type { FieldTable, FieldValue } from "./field-table.js";
-import { byteLengthOf } from "./short-text.js";
+import { QuireError } from "../../../base/errors.ts";
+import { shown } from "../../../base/shown.ts";
+import { amqpLimits } from "./amqp-limits.ts";
+import type { FieldTable, FieldValue } from "./field-table.ts";
+import { byteLengthOf } from "./short-text.ts";
 
 /** Of two fields with one name, the first counts. */
 export function jsonOfTable(table: FieldTable): Record<string, unknown> {

@@ -1,7 +1,7 @@
 /** The objects that AMQP clients declare. Each belongs to a virtual host, in which its name is unique. */
-import type { Authored } from "../../../base/access/authors.js";
-import type { FormerTtl, QueueRules, QueueType, ScopedName, ServedQueue } from "../../../base/queues/served-queue.js";
-import type { FieldTable } from "./field-table.js";
+import type { Authored } from "../../../base/access/authors.ts";
+import type { FormerTtl, QueueRules, QueueType, ScopedName, ServedQueue } from "../../../base/queues/served-queue.ts";
+import type { FieldTable } from "./field-table.ts";
 
 export type { FormerTtl, QueueRules, QueueType, ServedQueue };
 

@@ -1,5 +1,5 @@
 /** The limits of a user are its notes, so they end with it. Each has its own, so that changes need no order. */
-import { type NamedLimits, USER_LIMITS } from "./vhost-details.js";
+import { type NamedLimits, USER_LIMITS } from "./vhost-details.ts";
 
 const keyOf = (name: string): string => `amqp limit ${name}`;
 

@@ -1,8 +1,8 @@
 /** The description, tags and limits of a virtual host, and the names that RabbitMQ has for limits. */
-import { shown } from "../../../base/shown.js";
-import { amqpLimits } from "./amqp-limits.js";
-import { preconditionFailed } from "./amqp-refusals.js";
-import type { VhostDetails } from "./topology.js";
+import { shown } from "../../../base/shown.ts";
+import { amqpLimits } from "./amqp-limits.ts";
+import { preconditionFailed } from "./amqp-refusals.ts";
+import type { VhostDetails } from "./topology.ts";
 
 export const VHOST_LIMITS = ["max-connections", "max-queues"] as const;
 export const USER_LIMITS = ["max-connections", "max-channels"] as const;

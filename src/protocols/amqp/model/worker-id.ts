@@ -2,8 +2,8 @@
  * The ids of the workers behind AMQP's consumers and gets. An id names the broker of the channel, so that a leader
  * notices when that broker is gone.
  */
-import type { NodeId } from "../../../base/ids.js";
-import type { Random } from "../../../base/ports.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Random } from "../../../base/ports.ts";
 
 const AMQP_WORKER = /^amqp\.(\d+)\./;
 

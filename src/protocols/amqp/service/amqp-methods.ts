@@ -1,18 +1,18 @@
-import type { Edge } from "../../../api/edge.js";
-import { ADMIN_MS, type MethodRow, onlyFor, unary } from "../../../api/method-row.js";
-import { altersCluster, bySession, filtered } from "../../../api/security/needs.js";
-import { shortened } from "../../../base/shown.js";
-import { NEVER_WAITS } from "../../../server/listener/grpc/method-rules.js";
+import type { Edge } from "../../../api/edge.ts";
+import { ADMIN_MS, type MethodRow, onlyFor, unary } from "../../../api/method-row.ts";
+import { altersCluster, bySession, filtered } from "../../../api/security/needs.ts";
+import { shortened } from "../../../base/shown.ts";
+import { NEVER_WAITS } from "../../../server/listener/grpc/method-rules.ts";
 import type {
   GetAmqpMessagesResponse,
   MoveAmqpMessagesResponse,
   PublishAmqpMessageResponse,
-} from "../../../wire/generated/messages.js";
-import { amqpService } from "../model/amqp-rpcs.js";
-import type { AmqpRouting } from "./amqp-routing.js";
-import * as amqp from "./amqp-service.js";
-import { describeAmqpObject } from "./definitions/describe-object.js";
-import { getAmqpMessages, moveAmqpMessages, publishAmqpMessage } from "./messages/message-rpcs.js";
+} from "../../../wire/generated/messages.ts";
+import { amqpService } from "../model/amqp-rpcs.ts";
+import type { AmqpRouting } from "./amqp-routing.ts";
+import * as amqp from "./amqp-service.ts";
+import { describeAmqpObject } from "./definitions/describe-object.ts";
+import { getAmqpMessages, moveAmqpMessages, publishAmqpMessage } from "./messages/message-rpcs.ts";
 
 /**
  * The handlers of changes check the same permissions as the AMQP listener, and record each change. Brokers forward the

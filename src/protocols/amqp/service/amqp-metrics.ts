@@ -1,12 +1,12 @@
-import { metricsOf } from "../../../base/metrics/metrics-of.js";
-import { reportLargestFirst } from "../../../base/metrics/report-largest-first.js";
-import type { Metrics } from "../../../base/ports.js";
-import { scan } from "../../../base/scheduler/sliced.js";
-import type { QueueGroupReport } from "../../../core/links/broker-report.js";
-import type { MeasuredQueue } from "../../../server/statistics/queue-meter.js";
-import { amqpMetrics } from "../model/amqp-metrics.js";
-import { amqpOf } from "../state/local-amqp.js";
-import type { AmqpRouting } from "./amqp-routing.js";
+import { metricsOf } from "../../../base/metrics/metrics-of.ts";
+import { reportLargestFirst } from "../../../base/metrics/report-largest-first.ts";
+import type { Metrics } from "../../../base/ports.ts";
+import { scan } from "../../../base/scheduler/sliced.ts";
+import type { QueueGroupReport } from "../../../core/links/broker-report.ts";
+import type { MeasuredQueue } from "../../../server/statistics/queue-meter.ts";
+import { amqpMetrics } from "../model/amqp-metrics.ts";
+import { amqpOf } from "../state/local-amqp.ts";
+import type { AmqpRouting } from "./amqp-routing.ts";
 
 const STATES: Readonly<Record<string, (report: QueueGroupReport) => number>> = {
   ready: ({ waiting, retrying }) => waiting + retrying,

@@ -1,9 +1,9 @@
 /** Shows the topic and the queue group of a stored queue under the name of the queue. */
-import type { ScopedName } from "../../../base/queues/served-queue.js";
-import { type DisplayName, displayName } from "../../../base/topics/display-name.js";
-import type { ClusterView, TopicInfo } from "../../../core/cluster/view.js";
-import { queueOwning } from "../../../server/routing/owner-permissions.js";
-import type { ProtocolNames } from "../../../server/statistics/display-names.js";
+import type { ScopedName } from "../../../base/queues/served-queue.ts";
+import { type DisplayName, displayName } from "../../../base/topics/display-name.ts";
+import type { ClusterView, TopicInfo } from "../../../core/cluster/view.ts";
+import { queueOwning } from "../../../server/routing/owner-permissions.ts";
+import type { ProtocolNames } from "../../../server/statistics/display-names.ts";
 
 const named = ({ vhost, name }: ScopedName, kind: string, isDerived: boolean): DisplayName =>
   displayName({ kind, name, vhost, protocol: "amqp", isDerived });

@@ -1,16 +1,16 @@
-import type { Logger } from "../../../base/ports.js";
-import { queueRulesOf, queueTypeOf } from "../model/queue-rules.js";
-import type { AmqpView } from "../state/amqp-info.js";
-import { amqpOf } from "../state/local-amqp.js";
-import type { AmqpParts, AmqpRouting } from "./amqp-routing.js";
-import { AmqpTransactions } from "./amqp-transactions.js";
-import { IgnoredSettings } from "./ignored-settings.js";
-import { createRabbitmqCounters } from "./rabbitmq-counters.js";
-import type { StoredTopology } from "./temporary/temporary-port.js";
-import { createTemporaryQueues } from "./temporary/temporary-queues.js";
-import { defineAmqpCalls } from "./topology/amqp-calls.js";
-import { LocalTopology } from "./topology/local-topology.js";
-import { UsageLimits } from "./usage-limits.js";
+import type { Logger } from "../../../base/ports.ts";
+import { queueRulesOf, queueTypeOf } from "../model/queue-rules.ts";
+import type { AmqpView } from "../state/amqp-info.ts";
+import { amqpOf } from "../state/local-amqp.ts";
+import type { AmqpParts, AmqpRouting } from "./amqp-routing.ts";
+import { AmqpTransactions } from "./amqp-transactions.ts";
+import { IgnoredSettings } from "./ignored-settings.ts";
+import { createRabbitmqCounters } from "./rabbitmq-counters.ts";
+import type { StoredTopology } from "./temporary/temporary-port.ts";
+import { createTemporaryQueues } from "./temporary/temporary-queues.ts";
+import { defineAmqpCalls } from "./topology/amqp-calls.ts";
+import { LocalTopology } from "./topology/local-topology.ts";
+import { UsageLimits } from "./usage-limits.ts";
 
 export function createAmqpParts(routing: AmqpRouting, logger: Logger): AmqpParts {
   const temporary = createTemporaryQueues(routing, storedTopologyOf(amqpOf(routing.view)));

@@ -3,13 +3,13 @@
  * another.
  */
 
-import type { QuireError } from "../../../base/errors.js";
-import type { JobsProgress } from "../../../core/broker/transactions/transactions-port.js";
-import type { SessionCall } from "../../../server/security/session-call.js";
-import type { FieldTable } from "../model/field-table.js";
-import type { AmqpMessage } from "../model/message.js";
-import type { recordOfMessage } from "../model/message-record.js";
-import type { AmqpQueueSpec, QueueRules } from "../model/topology.js";
+import type { QuireError } from "../../../base/errors.ts";
+import type { JobsProgress } from "../../../core/broker/transactions/transactions-port.ts";
+import type { SessionCall } from "../../../server/security/session-call.ts";
+import type { FieldTable } from "../model/field-table.ts";
+import type { AmqpMessage } from "../model/message.ts";
+import type { recordOfMessage } from "../model/message-record.ts";
+import type { AmqpQueueSpec, QueueRules } from "../model/topology.ts";
 
 /**
  * The same object represents a queue until it is deleted. The caller has checked the permissions on the exchange or the

@@ -1,14 +1,14 @@
-import type { Routing } from "../../../server/routing/routing.js";
-import type { AmqpConfig } from "../model/amqp-settings.js";
-import type { AmqpAdmin } from "../state/amqp-info.js";
-import type { AmqpTransactions } from "./amqp-transactions.js";
-import type { SubscribersTarget } from "./crossing/subscribers-target.js";
-import type { IgnoredSettings } from "./ignored-settings.js";
-import type { RabbitmqCounters } from "./rabbitmq-counters.js";
-import type { RelayOptions, TemporaryQueues } from "./temporary/temporary-port.js";
-import type { AmqpCalls } from "./topology/amqp-calls.js";
-import type { Topology } from "./topology-port.js";
-import type { UsageLimits } from "./usage-limits.js";
+import type { Routing } from "../../../server/routing/routing.ts";
+import type { AmqpConfig } from "../model/amqp-settings.ts";
+import type { AmqpAdmin } from "../state/amqp-info.ts";
+import type { AmqpTransactions } from "./amqp-transactions.ts";
+import type { SubscribersTarget } from "./crossing/subscribers-target.ts";
+import type { IgnoredSettings } from "./ignored-settings.ts";
+import type { RabbitmqCounters } from "./rabbitmq-counters.ts";
+import type { RelayOptions, TemporaryQueues } from "./temporary/temporary-port.ts";
+import type { AmqpCalls } from "./topology/amqp-calls.ts";
+import type { Topology } from "./topology-port.ts";
+import type { UsageLimits } from "./usage-limits.ts";
 
 /** `Routing` with the parts that only AMQP uses. */
 export interface AmqpRouting extends Routing {

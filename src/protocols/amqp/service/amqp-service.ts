@@ -4,9 +4,9 @@
  */
 
 import { createHash } from "node:crypto";
-import type { Edge } from "../../../api/edge.js";
-import { ListPage } from "../../../api/list-page.js";
-import { authorsBytes, authorshipField, parseAuthors, showsAuthors } from "../../../api/security/authorship.js";
+import type { Edge } from "../../../api/edge.ts";
+import { ListPage } from "../../../api/list-page.ts";
+import { authorsBytes, authorshipField, parseAuthors, showsAuthors } from "../../../api/security/authorship.ts";
 import {
   count,
   integer,
@@ -16,34 +16,34 @@ import {
   required,
   timestampField,
   topicName,
-} from "../../../api/validate.js";
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import type { CallContext } from "../../../base/call-context.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { limits } from "../../../base/limits.js";
-import { filterInTurns } from "../../../base/scheduler/long-lists.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
-import { mapSliced, runSliced } from "../../../base/scheduler/sliced.js";
-import { shown } from "../../../base/shown.js";
-import { checkReady } from "../../../server/routing/topics.js";
-import type { SessionCall } from "../../../server/security/session-call.js";
-import type * as messages from "../../../wire/generated/messages.js";
-import type { Empty, Init } from "../../../wire/messages/messages.js";
-import { amqpLimits } from "../model/amqp-limits.js";
-import { countOf, readInSlices } from "../model/definitions-file.js";
-import { AMQP_KINDS, type AmqpKind, type AmqpObject, isBuiltIn } from "../model/descriptions.js";
-import { objectFrom, objectMessage, queueMessage } from "../model/object-messages.js";
-import { ttlPeriod, ttlPeriodsOf } from "../model/queue-ttl.js";
-import { encodeTable, tableBytes } from "../model/table-codec.js";
-import type { AmqpName, BindingSpec, FormerTtl } from "../model/topology.js";
-import type { AmqpQueue } from "./amqp-queue.js";
-import type { AmqpRouting } from "./amqp-routing.js";
-import { declareObject, deleteObject } from "./definitions/change-objects.js";
-import { queueDescriber } from "./definitions/describe-queues.js";
-import { importFile } from "./definitions/import-definitions.js";
-import { countBindings, countQueues, listObjects } from "./definitions/list-objects.js";
-import { storedRoute } from "./rights/stored-route.js";
-import { exchangeKey } from "./topology/count-by-source.js";
+} from "../../../api/validate.ts";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import type { CallContext } from "../../../base/call-context.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { limits } from "../../../base/limits.ts";
+import { filterInTurns } from "../../../base/scheduler/long-lists.ts";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
+import { mapSliced, runSliced } from "../../../base/scheduler/sliced.ts";
+import { shown } from "../../../base/shown.ts";
+import { checkReady } from "../../../server/routing/topics.ts";
+import type { SessionCall } from "../../../server/security/session-call.ts";
+import type * as messages from "../../../wire/generated/messages.ts";
+import type { Empty, Init } from "../../../wire/messages/messages.ts";
+import { amqpLimits } from "../model/amqp-limits.ts";
+import { countOf, readInSlices } from "../model/definitions-file.ts";
+import { AMQP_KINDS, type AmqpKind, type AmqpObject, isBuiltIn } from "../model/descriptions.ts";
+import { objectFrom, objectMessage, queueMessage } from "../model/object-messages.ts";
+import { ttlPeriod, ttlPeriodsOf } from "../model/queue-ttl.ts";
+import { encodeTable, tableBytes } from "../model/table-codec.ts";
+import type { AmqpName, BindingSpec, FormerTtl } from "../model/topology.ts";
+import type { AmqpQueue } from "./amqp-queue.ts";
+import type { AmqpRouting } from "./amqp-routing.ts";
+import { declareObject, deleteObject } from "./definitions/change-objects.ts";
+import { queueDescriber } from "./definitions/describe-queues.ts";
+import { importFile } from "./definitions/import-definitions.ts";
+import { countBindings, countQueues, listObjects } from "./definitions/list-objects.ts";
+import { storedRoute } from "./rights/stored-route.ts";
+import { exchangeKey } from "./topology/count-by-source.ts";
 
 /** An object of a list. It costs little, because a list can have 250,000. Only those of the page become rows. */
 interface Entry {

@@ -3,30 +3,30 @@
  * streams.
  */
 
-import { hasDenials } from "../../../base/access/check-permissions.js";
-import { countdown, ownCall } from "../../../base/call-context.js";
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import { transactionLimits } from "../../../base/limits.js";
-import { retryDelayMs } from "../../../base/retry.js";
-import { delay } from "../../../base/waiting.js";
-import { distributeRecords } from "../../../server/routing/append.js";
-import { encodeBatches, sizeLimitsFor } from "../../../server/routing/encode-batch.js";
-import type { PartitionAppend, PlainRecord } from "../../../server/routing/plain-record.js";
-import type { Progress } from "../../../server/routing/transactions/add-progress.js";
-import type { IdSource } from "../../../server/routing/transactions/transaction-steps.js";
-import { WholeTransactions } from "../../../server/routing/transactions/whole-transactions.js";
-import type { SessionCall } from "../../../server/security/session-call.js";
-import { amqpLimits } from "../model/amqp-limits.js";
-import { amqpQueueNotFound, preconditionFailed } from "../model/amqp-refusals.js";
-import { amqpOf } from "../state/local-amqp.js";
-import { type AmqpQueue, NO_REFUSALS, type Published } from "./amqp-queue.js";
-import type { AmqpRouting } from "./amqp-routing.js";
-import { countPublished } from "./count-published.js";
-import type { Target } from "./crossing/subscribers-target.js";
-import { topicCall } from "./own-call.js";
-import { publishAll } from "./publish-in-turns.js";
-import { toReach } from "./rights/route-needs.js";
-import { recordsFor } from "./topic-publish.js";
+import { hasDenials } from "../../../base/access/check-permissions.ts";
+import { countdown, ownCall } from "../../../base/call-context.ts";
+import { QuireError, toQuireError } from "../../../base/errors.ts";
+import { transactionLimits } from "../../../base/limits.ts";
+import { retryDelayMs } from "../../../base/retry.ts";
+import { delay } from "../../../base/waiting.ts";
+import { distributeRecords } from "../../../server/routing/append.ts";
+import { encodeBatches, sizeLimitsFor } from "../../../server/routing/encode-batch.ts";
+import type { PartitionAppend, PlainRecord } from "../../../server/routing/plain-record.ts";
+import type { Progress } from "../../../server/routing/transactions/add-progress.ts";
+import type { IdSource } from "../../../server/routing/transactions/transaction-steps.ts";
+import { WholeTransactions } from "../../../server/routing/transactions/whole-transactions.ts";
+import type { SessionCall } from "../../../server/security/session-call.ts";
+import { amqpLimits } from "../model/amqp-limits.ts";
+import { amqpQueueNotFound, preconditionFailed } from "../model/amqp-refusals.ts";
+import { amqpOf } from "../state/local-amqp.ts";
+import { type AmqpQueue, NO_REFUSALS, type Published } from "./amqp-queue.ts";
+import type { AmqpRouting } from "./amqp-routing.ts";
+import { countPublished } from "./count-published.ts";
+import type { Target } from "./crossing/subscribers-target.ts";
+import { topicCall } from "./own-call.ts";
+import { publishAll } from "./publish-in-turns.ts";
+import { toReach } from "./rights/route-needs.ts";
+import { recordsFor } from "./topic-publish.ts";
 
 /** The messages for each queue, in order. */
 type Copies<Queue = AmqpQueue> = ReadonlyMap<Queue, readonly Published[]>;

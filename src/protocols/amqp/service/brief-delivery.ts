@@ -1,6 +1,6 @@
-import { assert } from "../../../base/assert.js";
-import type { AmqpMessage } from "../model/message.js";
-import type { Delivery } from "./amqp-queue.js";
+import { assert } from "../../../base/assert.ts";
+import type { AmqpMessage } from "../model/message.ts";
+import type { Delivery } from "./amqp-queue.ts";
 
 /** A delivery that holds its message only until it is sent. */
 export class BriefDelivery implements Delivery {

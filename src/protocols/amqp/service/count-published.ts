@@ -1,7 +1,7 @@
-import type { SessionCall } from "../../../server/security/session-call.js";
-import { DEFAULT_EXCHANGE_NAME } from "../model/amqp-permissions.js";
-import type { StoredQueueInfo } from "../model/topology.js";
-import type { Published, Refusals } from "./amqp-queue.js";
+import type { SessionCall } from "../../../server/security/session-call.ts";
+import { DEFAULT_EXCHANGE_NAME } from "../model/amqp-permissions.ts";
+import type { StoredQueueInfo } from "../model/topology.ts";
+import type { Published, Refusals } from "./amqp-queue.ts";
 
 /** Counts the stored messages of a publisher for the topic of their queue, by exchange. */
 export function countPublished(

@@ -1,11 +1,11 @@
 /** Warns of what RabbitMQ's clients can ask for, and Quire accepts without an effect because a release has. */
-import type { Logger } from "../../../base/ports.js";
-import { shown } from "../../../base/shown.js";
-import { warnOnce } from "../../../base/warn-once.js";
-import { type FieldTable, fieldOf, stringOf } from "../model/field-table.js";
-import { POLICY_KEYS } from "../model/policy-definition.js";
-import type { AmqpName, PolicySpec } from "../model/topology.js";
-import type { AmqpQueue } from "./amqp-queue.js";
+import type { Logger } from "../../../base/ports.ts";
+import { shown } from "../../../base/shown.ts";
+import { warnOnce } from "../../../base/warn-once.ts";
+import { type FieldTable, fieldOf, stringOf } from "../model/field-table.ts";
+import { POLICY_KEYS } from "../model/policy-definition.ts";
+import type { AmqpName, PolicySpec } from "../model/topology.ts";
+import type { AmqpQueue } from "./amqp-queue.ts";
 
 interface IgnoredArgument {
   readonly remedy: string;

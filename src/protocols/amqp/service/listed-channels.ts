@@ -1,7 +1,7 @@
-import { SetsByKey } from "../../../base/algorithms/sets-by-key.js";
-import { type Sliced, scan } from "../../../base/scheduler/sliced.js";
-import { amqpLimits } from "../model/amqp-limits.js";
-import type { ListedConsumer } from "./listed-consumers.js";
+import { SetsByKey } from "../../../base/algorithms/sets-by-key.ts";
+import { type Sliced, scan } from "../../../base/scheduler/sliced.ts";
+import { amqpLimits } from "../model/amqp-limits.ts";
+import type { ListedConsumer } from "./listed-consumers.ts";
 
 export interface ConsumingStatus {
   readonly consumers: number;

@@ -1,5 +1,5 @@
-import { amqpLimits } from "../model/amqp-limits.js";
-import type { AmqpName } from "../model/topology.js";
+import { amqpLimits } from "../model/amqp-limits.ts";
+import type { AmqpName } from "../model/topology.ts";
 
 /** A consumer as operators see it. Brokers exchange it as JSON. */
 export interface ListedConsumer {

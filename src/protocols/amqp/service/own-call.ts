@@ -2,9 +2,9 @@
  * Calls that pass the checks of `routing/streams`, which concern topics and groups. AMQP's permissions concern
  * exchanges and queues, and are checked earlier.
  */
-import { implied, type Permission } from "../../../base/access/access.js";
-import { hasDenials } from "../../../base/access/check-permissions.js";
-import type { CallQuota, SessionCall } from "../../../server/security/session-call.js";
+import { implied, type Permission } from "../../../base/access/access.ts";
+import { hasDenials } from "../../../base/access/check-permissions.ts";
+import type { CallQuota, SessionCall } from "../../../server/security/session-call.ts";
 
 /**
  * All queues with a topic of their own share the name of their group, so a rule for the group says nothing about one

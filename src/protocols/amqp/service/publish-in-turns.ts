@@ -1,9 +1,9 @@
-import { KIB } from "../../../base/limits.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
-import type { SessionCall } from "../../../server/security/session-call.js";
-import { amqpLimits } from "../model/amqp-limits.js";
-import type { Published, Refusals } from "./amqp-queue.js";
-import type { Target } from "./crossing/subscribers-target.js";
+import { KIB } from "../../../base/limits.ts";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
+import type { SessionCall } from "../../../server/security/session-call.ts";
+import { amqpLimits } from "../model/amqp-limits.ts";
+import type { Published, Refusals } from "./amqp-queue.ts";
+import type { Target } from "./crossing/subscribers-target.ts";
 
 interface Publishing {
   readonly call: SessionCall;

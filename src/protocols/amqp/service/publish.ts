@@ -1,30 +1,30 @@
 /** Checks the messages of a publisher, and finds their queues. */
 
-import { hasDenials } from "../../../base/access/check-permissions.js";
-import { QuireError } from "../../../base/errors.js";
-import { queueLimits } from "../../../base/limits.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
-import type { Usage } from "../../../server/security/quotas/meter.js";
-import type { SessionCall } from "../../../server/security/session-call.js";
-import { amqpLimits } from "../model/amqp-limits.js";
-import { onExchange } from "../model/amqp-permissions.js";
-import { describeObject, exchangeNotFound, preconditionFailed } from "../model/amqp-refusals.js";
-import { isHashing } from "../model/exchange-rules.js";
-import { fieldOf, longField, withField } from "../model/field-table.js";
-import type { AmqpMessage } from "../model/message.js";
-import { messageBytes } from "../model/message-bytes.js";
-import { delayMsOf } from "../model/message-delay.js";
-import { withHiddenBlindCopies } from "../model/routing-keys.js";
-import { decodedBytes } from "../model/table-codec.js";
-import type { AmqpQueue, Published } from "./amqp-queue.js";
-import type { AmqpRouting } from "./amqp-routing.js";
-import { nameOf } from "./crossing/convert.js";
-import type { SubscribersTarget, Target } from "./crossing/subscribers-target.js";
-import { publishAll } from "./publish-in-turns.js";
-import { mayImpersonate } from "./rights/may-impersonate.js";
-import { heldRefusal, publisherRefusal } from "./rights/publisher-refusal.js";
-import type { Origin, Route, TopologyView } from "./topology-port.js";
+import { hasDenials } from "../../../base/access/check-permissions.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { queueLimits } from "../../../base/limits.ts";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
+import { runSliced, type Sliced } from "../../../base/scheduler/sliced.ts";
+import type { Usage } from "../../../server/security/quotas/meter.ts";
+import type { SessionCall } from "../../../server/security/session-call.ts";
+import { amqpLimits } from "../model/amqp-limits.ts";
+import { onExchange } from "../model/amqp-permissions.ts";
+import { describeObject, exchangeNotFound, preconditionFailed } from "../model/amqp-refusals.ts";
+import { isHashing } from "../model/exchange-rules.ts";
+import { fieldOf, longField, withField } from "../model/field-table.ts";
+import type { AmqpMessage } from "../model/message.ts";
+import { messageBytes } from "../model/message-bytes.ts";
+import { delayMsOf } from "../model/message-delay.ts";
+import { withHiddenBlindCopies } from "../model/routing-keys.ts";
+import { decodedBytes } from "../model/table-codec.ts";
+import type { AmqpQueue, Published } from "./amqp-queue.ts";
+import type { AmqpRouting } from "./amqp-routing.ts";
+import { nameOf } from "./crossing/convert.ts";
+import type { SubscribersTarget, Target } from "./crossing/subscribers-target.ts";
+import { publishAll } from "./publish-in-turns.ts";
+import { mayImpersonate } from "./rights/may-impersonate.ts";
+import { heldRefusal, publisherRefusal } from "./rights/publisher-refusal.ts";
+import type { Origin, Route, TopologyView } from "./topology-port.ts";
 
 export interface RoutedMessage {
   /** Each target once. */

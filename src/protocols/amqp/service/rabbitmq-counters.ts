@@ -1,7 +1,7 @@
-import type { MetricName } from "../../../base/metrics/metrics.js";
-import { metricsOf } from "../../../base/metrics/metrics-of.js";
-import type { Metrics } from "../../../base/ports.js";
-import { rabbitmqMetrics } from "../model/rabbitmq-metrics.js";
+import type { MetricName } from "../../../base/metrics/metrics.ts";
+import { metricsOf } from "../../../base/metrics/metrics-of.ts";
+import type { Metrics } from "../../../base/ports.ts";
+import { rabbitmqMetrics } from "../model/rabbitmq-metrics.ts";
 
 export type RabbitmqCounters = ReturnType<typeof createRabbitmqCounters>;
 

@@ -1,17 +1,17 @@
 /** The metrics with RabbitMQ's names that are read when they are collected. */
 
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import type { MetricName } from "../../../base/metrics/metrics.js";
-import { metricsOf } from "../../../base/metrics/metrics-of.js";
-import { type Sliced, scan } from "../../../base/scheduler/sliced.js";
-import { shownLeader } from "../../../core/cluster/shown-leader.js";
-import type { BrokerReport } from "../../../core/links/broker-report.js";
-import type { MeasuredQueue } from "../../../server/statistics/queue-meter.js";
-import { nodeName } from "../model/node-name.js";
-import { rabbitmqMetrics } from "../model/rabbitmq-metrics.js";
-import { amqpOf } from "../state/local-amqp.js";
-import type { AmqpRouting } from "./amqp-routing.js";
-import type { RabbitmqCounters } from "./rabbitmq-counters.js";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import type { MetricName } from "../../../base/metrics/metrics.ts";
+import { metricsOf } from "../../../base/metrics/metrics-of.ts";
+import { type Sliced, scan } from "../../../base/scheduler/sliced.ts";
+import { shownLeader } from "../../../core/cluster/shown-leader.ts";
+import type { BrokerReport } from "../../../core/links/broker-report.ts";
+import type { MeasuredQueue } from "../../../server/statistics/queue-meter.ts";
+import { nodeName } from "../model/node-name.ts";
+import { rabbitmqMetrics } from "../model/rabbitmq-metrics.ts";
+import { amqpOf } from "../state/local-amqp.ts";
+import type { AmqpRouting } from "./amqp-routing.ts";
+import type { RabbitmqCounters } from "./rabbitmq-counters.ts";
 
 interface BrokerFacts {
   readonly release: string;

@@ -1,16 +1,16 @@
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { writeBacklog } from "../../../server/routing/streams/write.js";
-import type { SessionCall } from "../../../server/security/session-call.js";
-import { amqpQueueNotFound, describeObject } from "../model/amqp-refusals.js";
-import type { AmqpQueueSpec, QueueRules, StoredQueueInfo } from "../model/topology.js";
-import type { AmqpQueue, Getter, Published, QueueConsumer, QueueCounts, Refusals, Subscription } from "./amqp-queue.js";
-import type { AmqpRouting } from "./amqp-routing.js";
-import { topicCall } from "./own-call.js";
-import { offsetRanges, startsOf } from "./stream-starts.js";
-import { StreamSubscription } from "./stream-subscription.js";
-import { publishToTopic, topicRefusal } from "./topic-publish.js";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { writeBacklog } from "../../../server/routing/streams/write.ts";
+import type { SessionCall } from "../../../server/security/session-call.ts";
+import { amqpQueueNotFound, describeObject } from "../model/amqp-refusals.ts";
+import type { AmqpQueueSpec, QueueRules, StoredQueueInfo } from "../model/topology.ts";
+import type { AmqpQueue, Getter, Published, QueueConsumer, QueueCounts, Refusals, Subscription } from "./amqp-queue.ts";
+import type { AmqpRouting } from "./amqp-routing.ts";
+import { topicCall } from "./own-call.ts";
+import { offsetRanges, startsOf } from "./stream-starts.ts";
+import { StreamSubscription } from "./stream-subscription.ts";
+import { publishToTopic, topicRefusal } from "./topic-publish.ts";
 
 /**
  * A stream: a topic without a queue group. Each consumer reads all of it from a start of its own, and only retention

@@ -3,18 +3,18 @@
  * that is published after it.
  */
 
-import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
-import { QuireError } from "../../../base/errors.js";
-import { topicNotFound } from "../../../base/refusals.js";
-import { ancestorsOf } from "../../../base/topics/growth.js";
-import type { Position } from "../../../core/broker/data-plane-port.js";
-import { listOffsets } from "../../../server/routing/list-offsets.js";
-import { amqpLimits } from "../model/amqp-limits.js";
-import { describeObject, preconditionFailed } from "../model/amqp-refusals.js";
-import { type FieldTable, fieldOf, integerOf } from "../model/field-table.js";
-import { intervalMsOf } from "../model/interval.js";
-import type { StoredQueueInfo } from "../model/topology.js";
-import type { AmqpRouting } from "./amqp-routing.js";
+import { type CallContext, countdown, ownCall } from "../../../base/call-context.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { topicNotFound } from "../../../base/refusals.ts";
+import { ancestorsOf } from "../../../base/topics/growth.ts";
+import type { Position } from "../../../core/broker/data-plane-port.ts";
+import { listOffsets } from "../../../server/routing/list-offsets.ts";
+import { amqpLimits } from "../model/amqp-limits.ts";
+import { describeObject, preconditionFailed } from "../model/amqp-refusals.ts";
+import { type FieldTable, fieldOf, integerOf } from "../model/field-table.ts";
+import { intervalMsOf } from "../model/interval.ts";
+import type { StoredQueueInfo } from "../model/topology.ts";
+import type { AmqpRouting } from "./amqp-routing.ts";
 
 export interface StreamStart {
   /** An offset that the partition has, or its end. */

@@ -1,26 +1,26 @@
 /** Writes messages to the topic of a stored queue or a stream. */
 
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { KIB, queueLimits } from "../../../base/limits.js";
-import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
-import { compactionOf } from "../../../base/topics/cleanup.js";
-import type { PlainRecord } from "../../../server/routing/plain-record.js";
-import { splitRecords } from "../../../server/routing/streams/write/split-records.js";
-import { write } from "../../../server/routing/streams/write.js";
-import { NO_QUOTA } from "../../../server/security/quotas/call-quota.js";
-import type { SessionCall } from "../../../server/security/session-call.js";
-import { recordOfMessage } from "../model/message-record.js";
-import { exactLevelOf, levelOf } from "../model/priority-level.js";
-import { bytesOf } from "../model/short-text.js";
-import type { StoredQueueInfo } from "../model/topology.js";
-import { amqpOf } from "../state/local-amqp.js";
-import { NO_REFUSALS, type Published, type Refusals } from "./amqp-queue.js";
-import type { AmqpRouting } from "./amqp-routing.js";
-import { countPublished } from "./count-published.js";
-import { hasLeftMqtt } from "./dead-letters/has-left-mqtt.js";
-import { sendDeadLetters } from "./dead-letters/send-dead-letters.js";
-import { topicCall } from "./own-call.js";
+import { QuireError, toQuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { KIB, queueLimits } from "../../../base/limits.ts";
+import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.ts";
+import { compactionOf } from "../../../base/topics/cleanup.ts";
+import type { PlainRecord } from "../../../server/routing/plain-record.ts";
+import { splitRecords } from "../../../server/routing/streams/write/split-records.ts";
+import { write } from "../../../server/routing/streams/write.ts";
+import { NO_QUOTA } from "../../../server/security/quotas/call-quota.ts";
+import type { SessionCall } from "../../../server/security/session-call.ts";
+import { recordOfMessage } from "../model/message-record.ts";
+import { exactLevelOf, levelOf } from "../model/priority-level.ts";
+import { bytesOf } from "../model/short-text.ts";
+import type { StoredQueueInfo } from "../model/topology.ts";
+import { amqpOf } from "../state/local-amqp.ts";
+import { NO_REFUSALS, type Published, type Refusals } from "./amqp-queue.ts";
+import type { AmqpRouting } from "./amqp-routing.ts";
+import { countPublished } from "./count-published.ts";
+import { hasLeftMqtt } from "./dead-letters/has-left-mqtt.ts";
+import { sendDeadLetters } from "./dead-letters/send-dead-letters.ts";
+import { topicCall } from "./own-call.ts";
 
 /** The size up to which messages share a write. The writer joins writes again, so larger ones would gain little. */
 const WRITE_BYTES = 256 * KIB;

@@ -1,11 +1,11 @@
-import type { Permission } from "../../../base/access/access.js";
-import type { Authors } from "../../../base/access/authors.js";
-import type { CallContext } from "../../../base/call-context.js";
-import type { QuireError } from "../../../base/errors.js";
-import type { Sliced } from "../../../base/scheduler/sliced.js";
-import type { Closure } from "../../../core/broker/queues/state/served-group-state.js";
-import type { SessionCall } from "../../../server/security/session-call.js";
-import type { AmqpMessage } from "../model/message.js";
+import type { Permission } from "../../../base/access/access.ts";
+import type { Authors } from "../../../base/access/authors.ts";
+import type { CallContext } from "../../../base/call-context.ts";
+import type { QuireError } from "../../../base/errors.ts";
+import type { Sliced } from "../../../base/scheduler/sliced.ts";
+import type { Closure } from "../../../core/broker/queues/state/served-group-state.ts";
+import type { SessionCall } from "../../../server/security/session-call.ts";
+import type { AmqpMessage } from "../model/message.ts";
 import type {
   AmqpName,
   AmqpQueueSpec,
@@ -16,9 +16,9 @@ import type {
   QueueType,
   VhostDetails,
   VhostSpec,
-} from "../model/topology.js";
-import type { ExistingTopic } from "../state/amqp-info.js";
-import type { AmqpQueue, QueueCounts } from "./amqp-queue.js";
+} from "../model/topology.ts";
+import type { ExistingTopic } from "../state/amqp-info.ts";
+import type { AmqpQueue, QueueCounts } from "./amqp-queue.ts";
 
 /**
  * The virtual hosts with their stored and temporary objects, as this broker knows them. Nothing here checks the

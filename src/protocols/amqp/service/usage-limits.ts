@@ -5,20 +5,20 @@
  * clients are about to connect to the others.
  */
 
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import { unreachable } from "../../../base/assert.js";
-import { countdown, ownCall } from "../../../base/call-context.js";
-import { toRefusal } from "../../../base/errors.js";
-import { features } from "../../../base/feature-level.js";
-import { onCluster } from "../../../server/routing/needs.js";
-import type { AskBroker } from "../../../server/routing/peers/peer-call.js";
-import { amqpLimits } from "../model/amqp-limits.js";
-import { queueLimitReached } from "../model/amqp-refusals.js";
-import type { AmqpName } from "../model/topology.js";
-import { limitsOfUser } from "../model/user-limits.js";
-import { amqpOf } from "../state/local-amqp.js";
-import type { AmqpRouting } from "./amqp-routing.js";
-import type { ConnectionOwner } from "./listed-channels.js";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import { unreachable } from "../../../base/assert.ts";
+import { countdown, ownCall } from "../../../base/call-context.ts";
+import { toRefusal } from "../../../base/errors.ts";
+import { features } from "../../../base/feature-level.ts";
+import { onCluster } from "../../../server/routing/needs.ts";
+import type { AskBroker } from "../../../server/routing/peers/peer-call.ts";
+import { amqpLimits } from "../model/amqp-limits.ts";
+import { queueLimitReached } from "../model/amqp-refusals.ts";
+import type { AmqpName } from "../model/topology.ts";
+import { limitsOfUser } from "../model/user-limits.ts";
+import { amqpOf } from "../state/local-amqp.ts";
+import type { AmqpRouting } from "./amqp-routing.ts";
+import type { ConnectionOwner } from "./listed-channels.ts";
 
 type Counted =
   | {

@@ -1,20 +1,20 @@
-import { features } from "../../../base/feature-level.js";
-import type { Clock, Random } from "../../../base/ports.js";
-import { requireFeature } from "../../../base/refusals.js";
-import { majority } from "../../../base/topics/quorum-settings.js";
+import { features } from "../../../base/feature-level.ts";
+import type { Clock, Random } from "../../../base/ports.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import { majority } from "../../../base/topics/quorum-settings.ts";
 import {
   candidatesFor,
   defaultReplicas,
   type PlacementRequest,
   place,
-} from "../../../core/cluster/controller/placement.js";
-import { isFit } from "../../../core/cluster/is-avoided.js";
-import type { SectionsAdmin } from "../../../core/cluster/section-info.js";
-import type { ClusterView, TopicSettings } from "../../../core/cluster/view.js";
-import type { AmqpAdmin } from "./amqp-info.js";
-import { AmqpObjects } from "./amqp-objects.js";
-import { checkPolicyPattern } from "./policy-table.js";
-import type { NewTopic } from "./queue-storage.js";
+} from "../../../core/cluster/controller/placement.ts";
+import { isFit } from "../../../core/cluster/is-avoided.ts";
+import type { SectionsAdmin } from "../../../core/cluster/section-info.ts";
+import type { ClusterView, TopicSettings } from "../../../core/cluster/view.ts";
+import type { AmqpAdmin } from "./amqp-info.ts";
+import { AmqpObjects } from "./amqp-objects.ts";
+import { checkPolicyPattern } from "./policy-table.ts";
+import type { NewTopic } from "./queue-storage.ts";
 
 interface Options {
   readonly view: ClusterView;

@@ -3,12 +3,12 @@
  * Temporary queues are not stored.
  */
 
-import type { Authors } from "../../../base/access/authors.js";
-import type { NodeId } from "../../../base/ids.js";
-import type { Abandoning } from "../../../base/queues/abandonment-rules.js";
-import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.js";
-import type { Packed } from "../model/packed.js";
-import type { PolicyTarget } from "../model/policy-definition.js";
+import type { Authors } from "../../../base/access/authors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Abandoning } from "../../../base/queues/abandonment-rules.ts";
+import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.ts";
+import type { Packed } from "../model/packed.ts";
+import type { PolicyTarget } from "../model/policy-definition.ts";
 import type {
   AmqpName,
   AmqpQueueSpec,
@@ -20,7 +20,7 @@ import type {
   QueueType,
   StoredQueueInfo,
   VhostDetails,
-} from "../model/topology.js";
+} from "../model/topology.ts";
 
 /** The same object represents a binding until it is deleted, or a snapshot is restored. */
 export interface StoredBinding extends BindingSpec {

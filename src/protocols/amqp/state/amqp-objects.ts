@@ -1,20 +1,20 @@
-import { type Author, authorsIn } from "../../../base/access/authors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { finish, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
-import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.js";
-import { type Applied, type ApplyContext, NO_CHANGE } from "../../../core/cluster/metadata/metadata-section.js";
-import type { ProtocolSection } from "../../../core/cluster/metadata/protocol-sections.js";
-import { SavedRows, type Saving } from "../../../core/cluster/metadata/saved-rows.js";
-import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
-import { amqpLimits } from "../model/amqp-limits.js";
-import { amqpQueueNotFound, describeObject, exchangeNotFound, preconditionFailed } from "../model/amqp-refusals.js";
-import { checkBinding, checkSameExchange } from "../model/exchange-rules.js";
-import type { FieldTable } from "../model/field-table.js";
-import { type Packed, pack, unpack } from "../model/packed.js";
-import type { PolicyTarget } from "../model/policy-definition.js";
-import { checkSameQueue, queueRulesOf, queueTypeOf } from "../model/queue-rules.js";
-import { ttlPeriodsOf, withFormerTtls } from "../model/queue-ttl.js";
-import { encodeTable } from "../model/table-codec.js";
+import { type Author, authorsIn } from "../../../base/access/authors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { finish, type Sliced, visitEach } from "../../../base/scheduler/sliced.ts";
+import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.ts";
+import { type Applied, type ApplyContext, NO_CHANGE } from "../../../core/cluster/metadata/metadata-section.ts";
+import type { ProtocolSection } from "../../../core/cluster/metadata/protocol-sections.ts";
+import { SavedRows, type Saving } from "../../../core/cluster/metadata/saved-rows.ts";
+import type { QueueGroupInfo } from "../../../core/cluster/queue-info.ts";
+import { amqpLimits } from "../model/amqp-limits.ts";
+import { amqpQueueNotFound, describeObject, exchangeNotFound, preconditionFailed } from "../model/amqp-refusals.ts";
+import { checkBinding, checkSameExchange } from "../model/exchange-rules.ts";
+import type { FieldTable } from "../model/field-table.ts";
+import { type Packed, pack, unpack } from "../model/packed.ts";
+import type { PolicyTarget } from "../model/policy-definition.ts";
+import { checkSameQueue, queueRulesOf, queueTypeOf } from "../model/queue-rules.ts";
+import { ttlPeriodsOf, withFormerTtls } from "../model/queue-ttl.ts";
+import { encodeTable } from "../model/table-codec.ts";
 import type {
   BindingSpec,
   ExchangeInfo,
@@ -25,7 +25,7 @@ import type {
   QueueType,
   StoredQueueInfo,
   VhostDetails,
-} from "../model/topology.js";
+} from "../model/topology.ts";
 import type {
   AmqpChange,
   AmqpCommand,
@@ -35,11 +35,11 @@ import type {
   ExistingTopic,
   StoredBinding,
   StoredTotals,
-} from "./amqp-info.js";
-import { AmqpStore, exceeded, type Vhost } from "./amqp-store.js";
-import { revised } from "./policy-table.js";
-import { adoptStorage, createStorage, deleteStorage, type NewTopic, updateStorage } from "./queue-storage.js";
-import { DEFAULT_VHOST } from "./queue-topic.js";
+} from "./amqp-info.ts";
+import { AmqpStore, exceeded, type Vhost } from "./amqp-store.ts";
+import { revised } from "./policy-table.ts";
+import { adoptStorage, createStorage, deleteStorage, type NewTopic, updateStorage } from "./queue-storage.ts";
+import { DEFAULT_VHOST } from "./queue-topic.ts";
 
 type Command<Kind> = Extract<AmqpCommand, { readonly kind: Kind }>;
 

@@ -1,9 +1,9 @@
-import { ordinaryRetries, type RetryPolicy, type Rules } from "../../../core/broker/queues/dispatch/retry-rules.js";
-import type { QueuePolicy } from "../../../core/broker/queues/queue-policy.js";
-import type { TriedJob } from "../../../core/broker/queues/state/tried-jobs.js";
-import { Consumers } from "./consumers/consumers.js";
-import { RoundRobin } from "./consumers/round-robin.js";
-import { checksBatches } from "./message-limits/length-admission.js";
+import { ordinaryRetries, type RetryPolicy, type Rules } from "../../../core/broker/queues/dispatch/retry-rules.ts";
+import type { QueuePolicy } from "../../../core/broker/queues/queue-policy.ts";
+import type { TriedJob } from "../../../core/broker/queues/state/tried-jobs.ts";
+import { Consumers } from "./consumers/consumers.ts";
+import { RoundRobin } from "./consumers/round-robin.ts";
+import { checksBatches } from "./message-limits/length-admission.ts";
 
 const BEYOND_LIMIT = { error: "", deadReason: "delivery_limit" } as const;
 

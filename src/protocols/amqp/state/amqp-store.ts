@@ -1,11 +1,11 @@
-import { type Authors, joinAuthors } from "../../../base/access/authors.js";
-import { SetsByKey } from "../../../base/algorithms/sets-by-key.js";
-import { QuireError } from "../../../base/errors.js";
-import { amqpLimits } from "../model/amqp-limits.js";
-import { queueLimitReached, vhostNotFound } from "../model/amqp-refusals.js";
-import { isBuiltIn } from "../model/descriptions.js";
-import { byteLengthOf } from "../model/short-text.js";
-import { tableBytes } from "../model/table-codec.js";
+import { type Authors, joinAuthors } from "../../../base/access/authors.ts";
+import { SetsByKey } from "../../../base/algorithms/sets-by-key.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { amqpLimits } from "../model/amqp-limits.ts";
+import { queueLimitReached, vhostNotFound } from "../model/amqp-refusals.ts";
+import { isBuiltIn } from "../model/descriptions.ts";
+import { byteLengthOf } from "../model/short-text.ts";
+import { tableBytes } from "../model/table-codec.ts";
 import type {
   AmqpQueueSpec,
   BindingSpec,
@@ -15,11 +15,11 @@ import type {
   QueueType,
   StoredQueueInfo,
   VhostDetails,
-} from "../model/topology.js";
-import { changedDetails, detailsIn, hasDetails } from "../model/vhost-details.js";
-import type { AmqpChange, StoredBinding } from "./amqp-info.js";
-import { BindingTable } from "./binding-table.js";
-import { PolicyTable } from "./policy-table.js";
+} from "../model/topology.ts";
+import { changedDetails, detailsIn, hasDetails } from "../model/vhost-details.ts";
+import type { AmqpChange, StoredBinding } from "./amqp-info.ts";
+import { BindingTable } from "./binding-table.ts";
+import { PolicyTable } from "./policy-table.ts";
 
 export interface Vhost {
   readonly exchanges: Map<string, ExchangeInfo>;

@@ -1,7 +1,7 @@
-import { SetsByKey } from "../../../base/algorithms/sets-by-key.js";
-import { bindingKey } from "../model/binding-key.js";
-import type { BindingSpec } from "../model/topology.js";
-import type { StoredBinding } from "./amqp-info.js";
+import { SetsByKey } from "../../../base/algorithms/sets-by-key.ts";
+import { bindingKey } from "../model/binding-key.ts";
+import type { BindingSpec } from "../model/topology.ts";
+import type { StoredBinding } from "./amqp-info.ts";
 
 /** Computing the key of a binding costs about as much as passing this many bindings. */
 const PASSED_PER_KEY = 32;

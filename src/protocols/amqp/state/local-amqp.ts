@@ -1,5 +1,5 @@
-import type { ClusterView } from "../../../core/cluster/view.js";
-import type { PolicyTarget } from "../model/policy-definition.js";
+import type { ClusterView } from "../../../core/cluster/view.ts";
+import type { PolicyTarget } from "../model/policy-definition.ts";
 import type {
   AmqpName,
   BindingSpec,
@@ -8,10 +8,10 @@ import type {
   QueueType,
   StoredQueueInfo,
   VhostDetails,
-} from "../model/topology.js";
-import type { AmqpChange, AmqpMetadataChange, AmqpView, StoredBinding, StoredTotals } from "./amqp-info.js";
-import { AmqpObjects } from "./amqp-objects.js";
-import type { Vhost } from "./amqp-store.js";
+} from "../model/topology.ts";
+import type { AmqpChange, AmqpMetadataChange, AmqpView, StoredBinding, StoredTotals } from "./amqp-info.ts";
+import { AmqpObjects } from "./amqp-objects.ts";
+import type { Vhost } from "./amqp-store.ts";
 
 type AmqpSource = Pick<ClusterView, "section" | "watchMetadata">;
 

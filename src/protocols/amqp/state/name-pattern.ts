@@ -1,7 +1,7 @@
 /** Regular expressions for names. JavaScript's `RegExp` would backtrack, and one pattern could stop every broker. */
 import { createRequire } from "node:module";
 import type * as Re2 from "re2js";
-import { amqpLimits } from "../model/amqp-limits.js";
+import { amqpLimits } from "../model/amqp-limits.ts";
 
 /** Loaded at its first use, because most brokers never need it. */
 const re2 = (): typeof Re2 => createRequire(import.meta.url)("re2js");

@@ -1,8 +1,8 @@
-import { features, supports } from "../../../base/feature-level.js";
-import { describeObject, preconditionFailed } from "../model/amqp-refusals.js";
-import { type PolicyTarget, targetsOf } from "../model/policy-definition.js";
-import type { PolicySpec, RevisedPolicy } from "../model/topology.js";
-import { namePattern, patternProblem } from "./name-pattern.js";
+import { features, supports } from "../../../base/feature-level.ts";
+import { describeObject, preconditionFailed } from "../model/amqp-refusals.ts";
+import { type PolicyTarget, targetsOf } from "../model/policy-definition.ts";
+import type { PolicySpec, RevisedPolicy } from "../model/topology.ts";
+import { namePattern, patternProblem } from "./name-pattern.ts";
 
 /** @throws QuireError PRECONDITION_FAILED */
 export function checkPolicyPattern(policy: PolicySpec): void {

@@ -1,18 +1,18 @@
 /** Creates, changes and deletes the topic and the queue group of a stored queue. */
 
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { queueNotFound, topicNotFound } from "../../../base/refusals.js";
-import { isCompanion } from "../../../base/topics/companion-topic.js";
-import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.js";
-import { type ApplyContext, NO_CHANGE } from "../../../core/cluster/metadata/metadata-section.js";
-import type { MetadataSections } from "../../../core/cluster/metadata/metadata-sections.js";
-import type { CreateTopic } from "../../../core/cluster/metadata/topics.js";
-import type { TopicSpec } from "../../../core/cluster/view.js";
-import { describeObject, preconditionFailed } from "../model/amqp-refusals.js";
-import type { QueueRules, ServedQueue, StoredQueueInfo } from "../model/topology.js";
-import type { ExistingTopic } from "./amqp-info.js";
-import { changedTopicSettings, ownedTopicSettings, topicNamesFor } from "./queue-topic.js";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { queueNotFound, topicNotFound } from "../../../base/refusals.ts";
+import { isCompanion } from "../../../base/topics/companion-topic.ts";
+import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.ts";
+import { type ApplyContext, NO_CHANGE } from "../../../core/cluster/metadata/metadata-section.ts";
+import type { MetadataSections } from "../../../core/cluster/metadata/metadata-sections.ts";
+import type { CreateTopic } from "../../../core/cluster/metadata/topics.ts";
+import type { TopicSpec } from "../../../core/cluster/view.ts";
+import { describeObject, preconditionFailed } from "../model/amqp-refusals.ts";
+import type { QueueRules, ServedQueue, StoredQueueInfo } from "../model/topology.ts";
+import type { ExistingTopic } from "./amqp-info.ts";
+import { changedTopicSettings, ownedTopicSettings, topicNamesFor } from "./queue-topic.ts";
 
 /** The controller's choices for the topic of a new queue. `spec` has the defaults of topics. */
 export interface NewTopic extends Pick<CreateTopic, "topicId" | "createdMs" | "placements"> {

@@ -1,12 +1,12 @@
 /** The name and the settings of a topic that an AMQP queue owns. */
 
-import { limits, MIB } from "../../../base/limits.js";
-import { isTopicName } from "../../../base/names.js";
-import { nearest } from "../../../base/topics/number-bounds.js";
-import { topicBounds } from "../../../base/topics/topic-settings.js";
-import type { TopicSettings } from "../../../core/cluster/view.js";
-import { bytesOf } from "../model/short-text.js";
-import type { AmqpName, QueueRules } from "../model/topology.js";
+import { limits, MIB } from "../../../base/limits.ts";
+import { isTopicName } from "../../../base/names.ts";
+import { nearest } from "../../../base/topics/number-bounds.ts";
+import { topicBounds } from "../../../base/topics/topic-settings.ts";
+import type { TopicSettings } from "../../../core/cluster/view.ts";
+import { bytesOf } from "../model/short-text.ts";
+import type { AmqpName, QueueRules } from "../model/topology.ts";
 
 export const DEFAULT_VHOST = "/";
 

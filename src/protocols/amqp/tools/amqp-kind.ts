@@ -1,11 +1,11 @@
-import { features, supports } from "../../../base/feature-level.js";
-import { namedThings } from "../../../base/text/named-things.js";
-import type { Quire } from "../../../client/index.js";
-import type { StateKind } from "../../../tools/state-kinds/state-kind.js";
-import { bindingName } from "../model/descriptions.js";
-import { amqpRoutes } from "./authored-routes.js";
-import { amqpPart } from "./backup/amqp-part.js";
-import { amqpQueues, bindings, exchanges, policies, virtualHosts } from "./cluster-file/amqp-section.js";
+import { features, supports } from "../../../base/feature-level.ts";
+import { namedThings } from "../../../base/text/named-things.ts";
+import type { Quire } from "../../../client/index.ts";
+import type { StateKind } from "../../../tools/state-kinds/state-kind.ts";
+import { bindingName } from "../model/descriptions.ts";
+import { amqpRoutes } from "./authored-routes.ts";
+import { amqpPart } from "./backup/amqp-part.ts";
+import { amqpQueues, bindings, exchanges, policies, virtualHosts } from "./cluster-file/amqp-section.ts";
 
 const ORDINARY_COPY =
   "belongs to an AMQP queue, and is copied as an ordinary topic, without the queue's arguments and bindings; " +

@@ -1,10 +1,10 @@
-import { QuireError } from "../../../client/index.js";
-import { PAGE_FIELDS, pageOf } from "../../../console/api/read-routes.js";
-import { type Route, readRoute } from "../../../console/api/routes.js";
-import { AMQP_KINDS } from "../model/descriptions.js";
-import type { AmqpAnswer } from "../web/amqp-answers.js";
-import { changeRoutes } from "./change-routes.js";
-import { messageRoutes } from "./message-routes.js";
+import { QuireError } from "../../../client/index.ts";
+import { PAGE_FIELDS, pageOf } from "../../../console/api/read-routes.ts";
+import { type Route, readRoute } from "../../../console/api/routes.ts";
+import { AMQP_KINDS } from "../model/descriptions.ts";
+import type { AmqpAnswer } from "../web/amqp-answers.ts";
+import { changeRoutes } from "./change-routes.ts";
+import { messageRoutes } from "./message-routes.ts";
 
 /** The requests about AMQP objects and messages. Names are parameters, because they can contain slashes. */
 export const amqpRoutes: readonly Route[] = [

@@ -1,6 +1,6 @@
-import type { WithAuthorship } from "../../../base/access/authors.js";
-import { authoredRoutes, type NamedRoute } from "../../../tools/state-kinds/authored-routes.js";
-import type { AmqpName, BindingSpec } from "../model/topology.js";
+import type { WithAuthorship } from "../../../base/access/authors.ts";
+import { authoredRoutes, type NamedRoute } from "../../../tools/state-kinds/authored-routes.ts";
+import type { AmqpName, BindingSpec } from "../model/topology.ts";
 
 interface RouteLists extends Record<"policy" | "exchange" | "queue", readonly (AmqpName & WithAuthorship)[]> {
   readonly binding: readonly (Pick<BindingSpec, "vhost" | "source" | "destination"> & WithAuthorship)[];

@@ -1,9 +1,9 @@
 /** The console's requests that declare and delete AMQP objects. The brokers check the values. */
-import type { AmqpDeclarations, AmqpName } from "../../../client/index.js";
-import { type Fields, given } from "../../../console/api/fields.js";
-import type { CountAnswer } from "../../../console/api/messages.js";
-import { changeRoute, type Route } from "../../../console/api/routes.js";
-import { EXCHANGE_TYPES, POLICY_TARGETS, QUEUE_TYPES } from "../model/topology.js";
+import type { AmqpDeclarations, AmqpName } from "../../../client/index.ts";
+import { type Fields, given } from "../../../console/api/fields.ts";
+import type { CountAnswer } from "../../../console/api/messages.ts";
+import { changeRoute, type Route } from "../../../console/api/routes.ts";
+import { EXCHANGE_TYPES, POLICY_TARGETS, QUEUE_TYPES } from "../model/topology.ts";
 
 export const NAME_FIELDS = ["vhost", "name"];
 const VHOST_FIELDS = ["name", "defaultQueueType", "description", "tags", "maxConnections", "maxQueues"];

@@ -1,8 +1,8 @@
-import { type AccessRule, AMQP_RESOURCES, matchesName } from "../../../base/access/access.js";
-import { ruleNameOf, ruleNameOfVhost } from "../../../base/access/scoped-rule-names.js";
-import { shellWord } from "../../../base/text/shell-word.js";
-import { bypassedDenials, type RuleCheck } from "../../../cli/access/rule-warnings.js";
-import type { Quire } from "../../../client/index.js";
+import { type AccessRule, AMQP_RESOURCES, matchesName } from "../../../base/access/access.ts";
+import { ruleNameOf, ruleNameOfVhost } from "../../../base/access/scoped-rule-names.ts";
+import { shellWord } from "../../../base/text/shell-word.ts";
+import { bypassedDenials, type RuleCheck } from "../../../cli/access/rule-warnings.ts";
+import type { Quire } from "../../../client/index.ts";
 
 /** Warns of virtual hosts that lack their escapes, and of denials for queues that a rule for a topic gets around. */
 export const checkRules: RuleCheck = async (quire, added) => [

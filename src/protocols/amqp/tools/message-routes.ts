@@ -2,16 +2,16 @@
  * The console's requests about AMQP messages. Even a peek is a change, because consumers do not get the messages
  * meanwhile.
  */
-import { MIB } from "../../../base/limits.js";
-import { wholeCharacters } from "../../../base/text/whole-characters.js";
-import type { AmqpGotMessage } from "../../../client/index.js";
-import { dataOf, WHOLE_PREVIEW_BYTES } from "../../../console/api/data.js";
-import type { CountAnswer } from "../../../console/api/messages.js";
-import { contentOf, DATA_FIELDS } from "../../../console/api/new-record.js";
-import { changeRoute, type Route } from "../../../console/api/routes.js";
-import { GET_MODES } from "../model/get-modes.js";
-import type { GotAnswer, PublishedAnswer, ShownMessage } from "../web/amqp-answers.js";
-import { NAME_FIELDS, nameIn } from "./change-routes.js";
+import { MIB } from "../../../base/limits.ts";
+import { wholeCharacters } from "../../../base/text/whole-characters.ts";
+import type { AmqpGotMessage } from "../../../client/index.ts";
+import { dataOf, WHOLE_PREVIEW_BYTES } from "../../../console/api/data.ts";
+import type { CountAnswer } from "../../../console/api/messages.ts";
+import { contentOf, DATA_FIELDS } from "../../../console/api/new-record.ts";
+import { changeRoute, type Route } from "../../../console/api/routes.ts";
+import { GET_MODES } from "../model/get-modes.ts";
+import type { GotAnswer, PublishedAnswer, ShownMessage } from "../web/amqp-answers.ts";
+import { NAME_FIELDS, nameIn } from "./change-routes.ts";
 
 /** A get returns up to 3 MB, and binary bodies double as hexadecimal digits. */
 const ANSWER_BYTES = 6 * MIB;

@@ -13,8 +13,8 @@
  * | `POST /amqp/queue/move`, with `{ vhost, name, to, count }` | the client's `AmqpMoved` |
  * | `POST /amqp/queue/purge`, with `{ vhost, name }` | `CountAnswer` |
  */
-import type { Data } from "../../../console/api/messages.js";
-import type { AmqpGotMessage, AmqpObjects } from "../client/public-types.js";
+import type { Data } from "../../../console/api/messages.ts";
+import type { AmqpGotMessage, AmqpObjects } from "../client/public-types.ts";
 
 export interface AmqpAnswer {
   readonly vhosts: readonly AmqpObjects["vhost"][];

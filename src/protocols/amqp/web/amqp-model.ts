@@ -1,5 +1,5 @@
 /** The texts about the AMQP objects that the console and the command line share. */
-import type { AmqpObjects } from "../../../client/index.js";
+import type { AmqpObjects } from "../../../client/index.ts";
 
 /** Formats arguments, or the definition of a policy. A text is quoted only if it would read as something else. */
 export const pairsText = (pairs: Readonly<Record<string, unknown>>): string =>

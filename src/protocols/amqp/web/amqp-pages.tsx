@@ -1,14 +1,14 @@
-import { cluster } from "../../../console/web/shell/cluster.js";
-import { Item, PROTOCOL_POLL_MS } from "../../../console/web/shell/navigation.js";
-import { usePolled } from "../../../console/web/shell/polled.js";
-import type { ProtocolPages } from "../../../console/web/shell/protocol-pages.js";
-import { route } from "../../../console/web/shell/route.js";
-import type { AmqpAnswer } from "./amqp-answers.js";
-import { amqpLinks } from "./amqp-links.js";
-import { isInUse } from "./amqp-model.js";
-import { Amqp } from "./amqp-page.js";
-import { AmqpExchangePage } from "./exchange-page.js";
-import { AmqpQueuePage } from "./queue-page.js";
+import { cluster } from "../../../console/web/shell/cluster.ts";
+import { Item, PROTOCOL_POLL_MS } from "../../../console/web/shell/navigation.tsx";
+import { usePolled } from "../../../console/web/shell/polled.ts";
+import type { ProtocolPages } from "../../../console/web/shell/protocol-pages.ts";
+import { route } from "../../../console/web/shell/route.ts";
+import type { AmqpAnswer } from "./amqp-answers.ts";
+import { amqpLinks } from "./amqp-links.ts";
+import { isInUse } from "./amqp-model.ts";
+import { Amqp } from "./amqp-page.tsx";
+import { AmqpExchangePage } from "./exchange-page.tsx";
+import { AmqpQueuePage } from "./queue-page.tsx";
 
 function NavigationItem() {
   const { answer } = usePolled<AmqpAnswer>("/amqp", PROTOCOL_POLL_MS);

@@ -1,16 +1,16 @@
 /** The dialogs that declare and delete an exchange. */
-import type { AmqpName, AmqpObjects } from "../../../client/index.js";
-import { change } from "../../../console/web/parts/change.js";
-import { ActionRow, confirmChange } from "../../../console/web/parts/confirm.js";
-import { Dialog, openDialog } from "../../../console/web/parts/dialog.js";
-import { Check, Field, optionsOf, useForm } from "../../../console/web/parts/field.js";
-import { lacks, reasonOf } from "../../../console/web/shell/rights.js";
-import { onExchange } from "../model/amqp-permissions.js";
-import { EXCHANGE_TYPES } from "../model/topology.js";
-import { amqpLinks } from "./amqp-links.js";
-import { exchangeHints } from "./hints.js";
-import { arePairsValid, objectOfPairs, type Pair } from "./pairs.js";
-import { PairsField } from "./pairs-field.js";
+import type { AmqpName, AmqpObjects } from "../../../client/index.ts";
+import { change } from "../../../console/web/parts/change.ts";
+import { ActionRow, confirmChange } from "../../../console/web/parts/confirm.tsx";
+import { Dialog, openDialog } from "../../../console/web/parts/dialog.tsx";
+import { Check, Field, optionsOf, useForm } from "../../../console/web/parts/field.tsx";
+import { lacks, reasonOf } from "../../../console/web/shell/rights.ts";
+import { onExchange } from "../model/amqp-permissions.ts";
+import { EXCHANGE_TYPES } from "../model/topology.ts";
+import { amqpLinks } from "./amqp-links.ts";
+import { exchangeHints } from "./hints.ts";
+import { arePairsValid, objectOfPairs, type Pair } from "./pairs.ts";
+import { PairsField } from "./pairs-field.tsx";
 
 type Type = AmqpObjects["exchange"]["type"];
 

@@ -1,20 +1,20 @@
 /** The page of one exchange. */
-import type { AmqpDetails, AmqpName } from "../../../client/index.js";
-import { Page } from "../../../console/web/parts/page.js";
-import { PagedTable } from "../../../console/web/parts/paged-table.js";
-import { ActionButton } from "../../../console/web/parts/permitted.js";
-import { Loaded } from "../../../console/web/parts/state.js";
-import { Text } from "../../../console/web/parts/text.js";
-import { usePolled } from "../../../console/web/shell/polled.js";
-import { withQuery } from "../../../console/web/shell/requests.js";
-import { offersChanges } from "../../../console/web/shell/rights.js";
-import { onExchange } from "../model/amqp-permissions.js";
-import { amqpLinks } from "./amqp-links.js";
-import { exchangeFeatures, exchangeName } from "./amqp-model.js";
-import { addBinding, BINDING_COLUMNS, bindingActions, IncomingBindings, keyOfBinding } from "./bindings.js";
-import { deleteExchange } from "./exchange-changes.js";
-import { publishMessage } from "./publish-message.js";
-import { Settings } from "./settings.js";
+import type { AmqpDetails, AmqpName } from "../../../client/index.ts";
+import { Page } from "../../../console/web/parts/page.tsx";
+import { PagedTable } from "../../../console/web/parts/paged-table.tsx";
+import { ActionButton } from "../../../console/web/parts/permitted.tsx";
+import { Loaded } from "../../../console/web/parts/state.tsx";
+import { Text } from "../../../console/web/parts/text.tsx";
+import { usePolled } from "../../../console/web/shell/polled.ts";
+import { withQuery } from "../../../console/web/shell/requests.ts";
+import { offersChanges } from "../../../console/web/shell/rights.ts";
+import { onExchange } from "../model/amqp-permissions.ts";
+import { amqpLinks } from "./amqp-links.ts";
+import { exchangeFeatures, exchangeName } from "./amqp-model.ts";
+import { addBinding, BINDING_COLUMNS, bindingActions, IncomingBindings, keyOfBinding } from "./bindings.tsx";
+import { deleteExchange } from "./exchange-changes.tsx";
+import { publishMessage } from "./publish-message.tsx";
+import { Settings } from "./settings.tsx";
 
 const POLL_MS = 5_000;
 

@@ -1,16 +1,16 @@
 /** The dialog that gets messages from a queue, and the section that shows them. */
-import type { AmqpDetails, AmqpGetMode } from "../../../client/index.js";
-import { formatBytes, formatCount, plural } from "../../../console/web/model/format.js";
-import { bytesOfHex } from "../../../console/web/model/hex.js";
-import { ValueView } from "../../../console/web/pages/value-view.js";
-import { ActionRow } from "../../../console/web/parts/confirm.js";
-import { Dialog, openDialog } from "../../../console/web/parts/dialog.js";
-import { Field, useForm } from "../../../console/web/parts/field.js";
-import { Text } from "../../../console/web/parts/text.js";
-import { post } from "../../../console/web/shell/requests.js";
-import { amqpLimits } from "../model/amqp-limits.js";
-import type { GotAnswer, ShownMessage } from "./amqp-answers.js";
-import { exchangeName } from "./amqp-model.js";
+import type { AmqpDetails, AmqpGetMode } from "../../../client/index.ts";
+import { formatBytes, formatCount, plural } from "../../../console/web/model/format.ts";
+import { bytesOfHex } from "../../../console/web/model/hex.ts";
+import { ValueView } from "../../../console/web/pages/value-view.tsx";
+import { ActionRow } from "../../../console/web/parts/confirm.tsx";
+import { Dialog, openDialog } from "../../../console/web/parts/dialog.tsx";
+import { Field, useForm } from "../../../console/web/parts/field.tsx";
+import { Text } from "../../../console/web/parts/text.tsx";
+import { post } from "../../../console/web/shell/requests.ts";
+import { amqpLimits } from "../model/amqp-limits.ts";
+import type { GotAnswer, ShownMessage } from "./amqp-answers.ts";
+import { exchangeName } from "./amqp-model.ts";
 
 export interface Got extends GotAnswer {
   readonly mode: AmqpGetMode;

@@ -1,6 +1,6 @@
 /** The usual arguments, policy keys and properties, with their explanations. A test compares them with the broker's. */
-import type { ExchangeType, QueueType } from "../model/topology.js";
-import type { PairType } from "./pairs.js";
+import type { ExchangeType, QueueType } from "../model/topology.ts";
+import type { PairType } from "./pairs.ts";
 
 interface Hint {
   readonly label: string;

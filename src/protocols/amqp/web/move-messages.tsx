@@ -1,19 +1,19 @@
 /** The dialog that moves messages to another queue, in steps. */
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
-import { onQueue } from "../../../base/access/scoped-rule-names.js";
-import type { AmqpMoved, AmqpObjects } from "../../../client/index.js";
-import { formatCount, plural } from "../../../console/web/model/format.js";
-import { ActionRow } from "../../../console/web/parts/confirm.js";
-import { Dialog, openDialog } from "../../../console/web/parts/dialog.js";
-import { Field, useForm } from "../../../console/web/parts/field.js";
-import { Text } from "../../../console/web/parts/text.js";
-import { toast } from "../../../console/web/parts/toast.js";
-import { messageOf, post } from "../../../console/web/shell/requests.js";
-import { lacks, reasonOf } from "../../../console/web/shell/rights.js";
-import { amqpLimits } from "../model/amqp-limits.js";
-import { onExchange } from "../model/amqp-permissions.js";
-import { NamePicker } from "./name-picker.js";
+import { onQueue } from "../../../base/access/scoped-rule-names.ts";
+import type { AmqpMoved, AmqpObjects } from "../../../client/index.ts";
+import { formatCount, plural } from "../../../console/web/model/format.ts";
+import { ActionRow } from "../../../console/web/parts/confirm.tsx";
+import { Dialog, openDialog } from "../../../console/web/parts/dialog.tsx";
+import { Field, useForm } from "../../../console/web/parts/field.tsx";
+import { Text } from "../../../console/web/parts/text.tsx";
+import { toast } from "../../../console/web/parts/toast.tsx";
+import { messageOf, post } from "../../../console/web/shell/requests.ts";
+import { lacks, reasonOf } from "../../../console/web/shell/rights.ts";
+import { amqpLimits } from "../model/amqp-limits.ts";
+import { onExchange } from "../model/amqp-permissions.ts";
+import { NamePicker } from "./name-picker.tsx";
 
 interface MoveProps {
   readonly queue: AmqpObjects["queue"];

@@ -1,12 +1,12 @@
 /** A field for the name of an existing queue or exchange. The server searches, because there may be very many. */
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import type { AmqpName, StatisticsPage } from "../../../client/index.js";
-import { browserClock } from "../../../console/web/browser-clock.js";
-import { plural } from "../../../console/web/model/format.js";
-import { type Bound, Field } from "../../../console/web/parts/field.js";
-import { usePolled } from "../../../console/web/shell/polled.js";
-import { withQuery } from "../../../console/web/shell/requests.js";
+import type { AmqpName, StatisticsPage } from "../../../client/index.ts";
+import { browserClock } from "../../../console/web/browser-clock.ts";
+import { plural } from "../../../console/web/model/format.ts";
+import { type Bound, Field } from "../../../console/web/parts/field.tsx";
+import { usePolled } from "../../../console/web/shell/polled.ts";
+import { withQuery } from "../../../console/web/shell/requests.ts";
 
 const SUGGESTIONS_MAX = 20;
 const TYPING_MS = 200;

@@ -1,12 +1,12 @@
 /** Shows and edits arguments, headers, properties and the definitions of policies. */
 import { useEffect, useId, useRef } from "preact/hooks";
-import { formatDuration } from "../../../console/web/model/format.js";
-import type { Bound } from "../../../console/web/parts/field.js";
-import type { Column } from "../../../console/web/parts/table.js";
-import { Text } from "../../../console/web/parts/text.js";
-import { pairsText } from "./amqp-model.js";
-import type { Hints } from "./hints.js";
-import { type Pair, type PairType, pairProblem } from "./pairs.js";
+import { formatDuration } from "../../../console/web/model/format.ts";
+import type { Bound } from "../../../console/web/parts/field.tsx";
+import type { Column } from "../../../console/web/parts/table.tsx";
+import { Text } from "../../../console/web/parts/text.tsx";
+import { pairsText } from "./amqp-model.ts";
+import type { Hints } from "./hints.ts";
+import { type Pair, type PairType, pairProblem } from "./pairs.ts";
 
 const TYPES: Readonly<Record<PairType, string>> = { text: "Text", number: "Number", boolean: "Boolean", json: "JSON" };
 const BOOLEANS = ["true", "false"];

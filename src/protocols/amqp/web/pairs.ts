@@ -1,5 +1,5 @@
 /** Arguments, headers, properties and policy definitions while they are edited. */
-import { hasInexactNumber } from "../../../base/has-inexact-number.js";
+import { hasInexactNumber } from "../../../base/has-inexact-number.ts";
 
 export type PairType = "text" | "number" | "boolean" | "json";
 

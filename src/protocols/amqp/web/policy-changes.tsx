@@ -1,12 +1,12 @@
 /** The dialogs that set and delete a policy. */
-import type { AmqpObjects } from "../../../client/index.js";
-import { change } from "../../../console/web/parts/change.js";
-import { ActionRow, confirmChange } from "../../../console/web/parts/confirm.js";
-import { Dialog, openDialog } from "../../../console/web/parts/dialog.js";
-import { Field, FieldGroup, useForm } from "../../../console/web/parts/field.js";
-import { POLICY_HINTS } from "./hints.js";
-import { arePairsValid, objectOfPairs, type Pair, pairsOfObject } from "./pairs.js";
-import { PairsField } from "./pairs-field.js";
+import type { AmqpObjects } from "../../../client/index.ts";
+import { change } from "../../../console/web/parts/change.ts";
+import { ActionRow, confirmChange } from "../../../console/web/parts/confirm.tsx";
+import { Dialog, openDialog } from "../../../console/web/parts/dialog.tsx";
+import { Field, FieldGroup, useForm } from "../../../console/web/parts/field.tsx";
+import { POLICY_HINTS } from "./hints.ts";
+import { arePairsValid, objectOfPairs, type Pair, pairsOfObject } from "./pairs.ts";
+import { PairsField } from "./pairs-field.tsx";
 
 type Policy = AmqpObjects["policy"];
 

@@ -1,15 +1,15 @@
 /** The dialog that publishes a message. */
-import { type Content, isValidContent, newDataOf } from "../../../console/web/model/content.js";
-import { ContentField } from "../../../console/web/pages/job-fields.js";
-import { ActionRow } from "../../../console/web/parts/confirm.js";
-import { Dialog, openDialog } from "../../../console/web/parts/dialog.js";
-import { Check, Field, useForm } from "../../../console/web/parts/field.js";
-import { toast } from "../../../console/web/parts/toast.js";
-import { post } from "../../../console/web/shell/requests.js";
-import type { PublishedAnswer } from "./amqp-answers.js";
-import { PROPERTY_HINTS } from "./hints.js";
-import { arePairsValid, objectOfPairs, type Pair } from "./pairs.js";
-import { PairsField } from "./pairs-field.js";
+import { type Content, isValidContent, newDataOf } from "../../../console/web/model/content.ts";
+import { ContentField } from "../../../console/web/pages/job-fields.tsx";
+import { ActionRow } from "../../../console/web/parts/confirm.tsx";
+import { Dialog, openDialog } from "../../../console/web/parts/dialog.tsx";
+import { Check, Field, useForm } from "../../../console/web/parts/field.tsx";
+import { toast } from "../../../console/web/parts/toast.tsx";
+import { post } from "../../../console/web/shell/requests.ts";
+import type { PublishedAnswer } from "./amqp-answers.ts";
+import { PROPERTY_HINTS } from "./hints.ts";
+import { arePairsValid, objectOfPairs, type Pair } from "./pairs.ts";
+import { PairsField } from "./pairs-field.tsx";
 
 interface Target {
   readonly vhost: string;

@@ -1,20 +1,20 @@
 /** The dialogs that declare, purge and delete a queue. */
-import { onQueue } from "../../../base/access/scoped-rule-names.js";
-import type { AmqpObjects } from "../../../client/index.js";
-import type { CountAnswer } from "../../../console/api/messages.js";
-import { plural } from "../../../console/web/model/format.js";
-import { change } from "../../../console/web/parts/change.js";
-import { ActionRow, confirmChange } from "../../../console/web/parts/confirm.js";
-import { Dialog, openDialog } from "../../../console/web/parts/dialog.js";
-import { Check, Field, optionsOf, useForm } from "../../../console/web/parts/field.js";
-import { toast } from "../../../console/web/parts/toast.js";
-import { post } from "../../../console/web/shell/requests.js";
-import { lacks, reasonOf } from "../../../console/web/shell/rights.js";
-import { QUEUE_TYPES } from "../model/topology.js";
-import { amqpLinks } from "./amqp-links.js";
-import { queueHints } from "./hints.js";
-import { arePairsValid, objectOfPairs, type Pair } from "./pairs.js";
-import { PairsField } from "./pairs-field.js";
+import { onQueue } from "../../../base/access/scoped-rule-names.ts";
+import type { AmqpObjects } from "../../../client/index.ts";
+import type { CountAnswer } from "../../../console/api/messages.ts";
+import { plural } from "../../../console/web/model/format.ts";
+import { change } from "../../../console/web/parts/change.ts";
+import { ActionRow, confirmChange } from "../../../console/web/parts/confirm.tsx";
+import { Dialog, openDialog } from "../../../console/web/parts/dialog.tsx";
+import { Check, Field, optionsOf, useForm } from "../../../console/web/parts/field.tsx";
+import { toast } from "../../../console/web/parts/toast.tsx";
+import { post } from "../../../console/web/shell/requests.ts";
+import { lacks, reasonOf } from "../../../console/web/shell/rights.ts";
+import { QUEUE_TYPES } from "../model/topology.ts";
+import { amqpLinks } from "./amqp-links.ts";
+import { queueHints } from "./hints.ts";
+import { arePairsValid, objectOfPairs, type Pair } from "./pairs.ts";
+import { PairsField } from "./pairs-field.tsx";
 
 type Queue = AmqpObjects["queue"];
 

@@ -1,13 +1,13 @@
 /** The section that shows the settings in effect for a queue or an exchange, and where they come from. */
-import type { AmqpDetails } from "../../../client/index.js";
-import { formatDuration, UNKNOWN } from "../../../console/web/model/format.js";
-import { ActionButton } from "../../../console/web/parts/permitted.js";
-import { type Column, Table } from "../../../console/web/parts/table.js";
-import { Text } from "../../../console/web/parts/text.js";
-import { onVhost } from "../model/amqp-permissions.js";
-import { amqpLinks } from "./amqp-links.js";
-import { POLICY_HINTS } from "./hints.js";
-import { editPolicy } from "./policy-changes.js";
+import type { AmqpDetails } from "../../../client/index.ts";
+import { formatDuration, UNKNOWN } from "../../../console/web/model/format.ts";
+import { ActionButton } from "../../../console/web/parts/permitted.tsx";
+import { type Column, Table } from "../../../console/web/parts/table.tsx";
+import { Text } from "../../../console/web/parts/text.tsx";
+import { onVhost } from "../model/amqp-permissions.ts";
+import { amqpLinks } from "./amqp-links.ts";
+import { POLICY_HINTS } from "./hints.ts";
+import { editPolicy } from "./policy-changes.tsx";
 
 interface SettingsProps {
   readonly details: AmqpDetails<"queue" | "exchange">;

@@ -1,11 +1,11 @@
 /** The dialogs that add, edit and delete a virtual host. */
-import type { AmqpObjects } from "../../../client/index.js";
-import { plural } from "../../../console/web/model/format.js";
-import { change } from "../../../console/web/parts/change.js";
-import { ActionRow } from "../../../console/web/parts/confirm.js";
-import { Dialog, openDialog } from "../../../console/web/parts/dialog.js";
-import { Field, FieldGroup, optionsOf, useForm } from "../../../console/web/parts/field.js";
-import { QUEUE_TYPES } from "../model/topology.js";
+import type { AmqpObjects } from "../../../client/index.ts";
+import { plural } from "../../../console/web/model/format.ts";
+import { change } from "../../../console/web/parts/change.ts";
+import { ActionRow } from "../../../console/web/parts/confirm.tsx";
+import { Dialog, openDialog } from "../../../console/web/parts/dialog.tsx";
+import { Field, FieldGroup, optionsOf, useForm } from "../../../console/web/parts/field.tsx";
+import { QUEUE_TYPES } from "../model/topology.ts";
 
 type Vhost = AmqpObjects["vhost"];
 

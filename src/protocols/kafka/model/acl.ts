@@ -5,12 +5,12 @@ import {
   type CoreResource,
   isCoreResource,
   KAFKA_OPERATIONS,
-} from "../../../base/access/access.js";
-import { isAnyName, isAnyRole, isStoredName, PLAIN_NAMES, STORED_NAMES } from "../../../base/access/access-names.js";
-import { isHost } from "../../../base/access/networks.js";
-import { atHost, holderOf, SUBJECT_PREFIX, splitHost } from "../../../base/access/principals.js";
-import { isRuleName } from "../../../base/access/rule-names.js";
-import { accessLimits, limits } from "../../../base/limits.js";
+} from "../../../base/access/access.ts";
+import { isAnyName, isAnyRole, isStoredName, PLAIN_NAMES, STORED_NAMES } from "../../../base/access/access-names.ts";
+import { isHost } from "../../../base/access/networks.ts";
+import { atHost, holderOf, SUBJECT_PREFIX, splitHost } from "../../../base/access/principals.ts";
+import { isRuleName } from "../../../base/access/rule-names.ts";
+import { accessLimits, limits } from "../../../base/limits.ts";
 
 export interface Acl {
   readonly resourceType: number;

@@ -1,16 +1,16 @@
 /** The listener and the settings of Kafka. */
 
-import { features } from "../../../base/feature-level.js";
-import { limits } from "../../../base/limits.js";
-import { formerly } from "../../../base/settings/compatibility.js";
-import { duration, integer, yesOrNo } from "../../../base/settings/kinds.js";
+import { features } from "../../../base/feature-level.ts";
+import { limits } from "../../../base/limits.ts";
+import { formerly } from "../../../base/settings/compatibility.ts";
+import { duration, integer, yesOrNo } from "../../../base/settings/kinds.ts";
 import {
   type FurtherListener,
   type HasProtocols,
   type ProtocolSettings,
   type SectionOf,
   sectionOf,
-} from "../../../base/settings/protocol-settings.js";
+} from "../../../base/settings/protocol-settings.ts";
 
 const settings = {
   autoCreateTopics: yesOrNo({

@@ -1,5 +1,5 @@
-import type { KafkaReader } from "./reader.js";
-import type { KafkaWriter } from "./writer.js";
+import type { KafkaReader } from "./reader.ts";
+import type { KafkaWriter } from "./writer.ts";
 
 /** One API of Kafka's protocol, and the versions of it that a codec knows. */
 export interface ApiFacts {

@@ -1,11 +1,11 @@
 /** The broker's side of Fetch. Written by hand, because the stored batches are sent as they are, without a copy. */
 
-import { limits } from "../../../base/limits.js";
-import type { ApiCodec } from "./api-codec.js";
-import { DUE_ONLY_RACK } from "./due-only-rack.js";
-import { ErrorCode } from "./error-codes.js";
-import type { KafkaReader } from "./reader.js";
-import type { KafkaWriter } from "./writer.js";
+import { limits } from "../../../base/limits.ts";
+import type { ApiCodec } from "./api-codec.ts";
+import { DUE_ONLY_RACK } from "./due-only-rack.ts";
+import { ErrorCode } from "./error-codes.ts";
+import type { KafkaReader } from "./reader.ts";
+import type { KafkaWriter } from "./writer.ts";
 
 /** Leaves out the fields for Kafka's replication and for incremental fetches. */
 export interface FetchRequest {

@@ -1,10 +1,10 @@
 /** The envelope of a message: four bytes of length, a header, and the body that a codec reads or writes. */
 
-import { assert } from "../../../base/assert.js";
-import { finish, type Sliced } from "../../../base/scheduler/sliced.js";
-import type { ApiCodec, ApiFacts, ClientCodec } from "./api-codec.js";
-import type { KafkaReader } from "./reader.js";
-import { KafkaWriter } from "./writer.js";
+import { assert } from "../../../base/assert.ts";
+import { finish, type Sliced } from "../../../base/scheduler/sliced.ts";
+import type { ApiCodec, ApiFacts, ClientCodec } from "./api-codec.ts";
+import type { KafkaReader } from "./reader.ts";
+import { KafkaWriter } from "./writer.ts";
 
 /** The size of the length before each message. The length does not count these bytes. */
 export const LENGTH_BYTES = 4;

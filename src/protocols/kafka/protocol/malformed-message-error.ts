@@ -1,4 +1,4 @@
-import { QuireError } from "../../../base/errors.js";
+import { QuireError } from "../../../base/errors.ts";
 
 /**
  * The bytes are not a message of Kafka's protocol, or the message exceeds a limit of the reader. No later message on

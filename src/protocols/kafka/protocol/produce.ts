@@ -2,10 +2,10 @@
  * The broker's side of Produce. Written by hand, because every batch passes it. Record bytes stay slices of the
  * message.
  */
-import type { ApiCodec } from "./api-codec.js";
-import { ErrorCode } from "./error-codes.js";
-import type { KafkaReader } from "./reader.js";
-import type { KafkaWriter } from "./writer.js";
+import type { ApiCodec } from "./api-codec.ts";
+import { ErrorCode } from "./error-codes.ts";
+import type { KafkaReader } from "./reader.ts";
+import type { KafkaWriter } from "./writer.ts";
 
 export interface ProduceRequest {
   readonly transactionalId: string | null;

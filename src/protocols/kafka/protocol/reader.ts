@@ -1,6 +1,6 @@
-import { recentText } from "../../../base/text/recent-text.js";
-import { NO_BYTES } from "./empty-values.js";
-import { MalformedMessageError } from "./malformed-message-error.js";
+import { recentText } from "../../../base/text/recent-text.ts";
+import { NO_BYTES } from "./empty-values.ts";
+import { MalformedMessageError } from "./malformed-message-error.ts";
 
 /** Kafka's limit for a string, also in the versions whose encoding could express more. */
 export const STRING_BYTES_MAX = 0x7fff;

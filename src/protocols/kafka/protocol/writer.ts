@@ -1,7 +1,7 @@
-import type { Sliced } from "../../../base/scheduler/sliced.js";
-import { shortTextBytes, writeShortText } from "../../../base/text/short-text.js";
-import { NO_BYTES } from "./empty-values.js";
-import { STRING_BYTES_MAX } from "./reader.js";
+import type { Sliced } from "../../../base/scheduler/sliced.ts";
+import { shortTextBytes, writeShortText } from "../../../base/text/short-text.ts";
+import { NO_BYTES } from "./empty-values.ts";
+import { STRING_BYTES_MAX } from "./reader.ts";
 
 const CHUNK_BYTES_MIN = 256;
 const CHUNK_BYTES_MAX = 64 * 1024;

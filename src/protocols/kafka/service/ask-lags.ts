@@ -1,9 +1,9 @@
-import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
-import type { QuireError } from "../../../base/errors.js";
-import type { Offset } from "../../../base/ids.js";
-import { type ShownOffset, shownOffsets } from "../../../server/routing/shown-offsets.js";
-import { askEach, type CommittedAt } from "./group-requests.js";
-import type { KafkaRouting } from "./kafka-routing.js";
+import { type CallContext, countdown, ownCall } from "../../../base/call-context.ts";
+import type { QuireError } from "../../../base/errors.ts";
+import type { Offset } from "../../../base/ids.ts";
+import { type ShownOffset, shownOffsets } from "../../../server/routing/shown-offsets.ts";
+import { askEach, type CommittedAt } from "./group-requests.ts";
+import type { KafkaRouting } from "./kafka-routing.ts";
 
 /** The time limit for the answers of the leaders. */
 const LAGS_MS_MAX = 2_000;

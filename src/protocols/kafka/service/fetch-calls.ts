@@ -1,19 +1,19 @@
 /** The requests with which brokers find out whether a fetch may begin a child of a growth. */
 
-import { SharedCalls } from "../../../base/algorithms/shared-calls.js";
-import { countdown, ownCall } from "../../../base/call-context.js";
-import { QuireError, toRefusal } from "../../../base/errors.js";
-import { features } from "../../../base/feature-level.js";
-import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
-import { brokersOnly } from "../../../server/routing/needs.js";
-import { confirmTopic } from "../../../server/routing/newest-topic.js";
-import type { Routing } from "../../../server/routing/routing.js";
-import type { Claim } from "../state/groups/child-waits.js";
-import { type FetchesQuery, type FoundFetches, isActive } from "../state/groups/fetch-progress.js";
-import { partitionKey } from "../state/groups/inspect-group.js";
-import { kafkaGroupsOf } from "../state/groups/local-kafka-groups.js";
-import { FetchPositions } from "./fetch-positions.js";
+import { SharedCalls } from "../../../base/algorithms/shared-calls.ts";
+import { countdown, ownCall } from "../../../base/call-context.ts";
+import { QuireError, toRefusal } from "../../../base/errors.ts";
+import { features } from "../../../base/feature-level.ts";
+import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
+import { brokersOnly } from "../../../server/routing/needs.ts";
+import { confirmTopic } from "../../../server/routing/newest-topic.ts";
+import type { Routing } from "../../../server/routing/routing.ts";
+import type { Claim } from "../state/groups/child-waits.ts";
+import { type FetchesQuery, type FoundFetches, isActive } from "../state/groups/fetch-progress.ts";
+import { partitionKey } from "../state/groups/inspect-group.ts";
+import { kafkaGroupsOf } from "../state/groups/local-kafka-groups.ts";
+import { FetchPositions } from "./fetch-positions.ts";
 
 /** Asks one coordinator. */
 interface ClaimsRequest extends TopicPartition {

@@ -1,7 +1,7 @@
-import type { ReplicaSetId } from "../../../base/ids.js";
-import { onAbort } from "../../../base/on-abort.js";
-import type { Clock } from "../../../base/ports.js";
-import type { Client, Fetches } from "../state/groups/fetch-progress.js";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import { onAbort } from "../../../base/on-abort.ts";
+import type { Clock } from "../../../base/ports.ts";
+import type { Client, Fetches } from "../state/groups/fetch-progress.ts";
 
 interface Fetch {
   readonly offset: number;

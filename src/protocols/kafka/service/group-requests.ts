@@ -3,32 +3,32 @@
  * topics. Between brokers, they travel as JSON.
  */
 
-import type { Permission } from "../../../base/access/access.js";
-import { unreachable } from "../../../base/assert.js";
-import type { CallContext } from "../../../base/call-context.js";
-import { QuireError } from "../../../base/errors.js";
-import { features } from "../../../base/feature-level.js";
-import type { Offset } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import { metadataBehind } from "../../../base/refusals.js";
-import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.js";
-import { groupNotEmpty } from "../../../core/cluster/metadata/group-change.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
-import type { GroupPlace } from "../../../server/routing/group-description.js";
-import { defineInternalTopic, type EnsureTopic } from "../../../server/routing/internal-topics.js";
-import { onGroup, onTopic } from "../../../server/routing/needs.js";
-import type { AskPartitions } from "../../../server/routing/peers/peer-call.js";
-import type { Routing } from "../../../server/routing/routing.js";
-import type { ShownOffset } from "../../../server/routing/shown-offsets.js";
-import type { OffsetToCommit } from "../state/groups/kafka-groups-port.js";
-import { kafkaGroupsOf } from "../state/groups/local-kafka-groups.js";
+import type { Permission } from "../../../base/access/access.ts";
+import { unreachable } from "../../../base/assert.ts";
+import type { CallContext } from "../../../base/call-context.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { features } from "../../../base/feature-level.ts";
+import type { Offset } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import { metadataBehind } from "../../../base/refusals.ts";
+import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.ts";
+import { groupNotEmpty } from "../../../core/cluster/metadata/group-change.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
+import type { GroupPlace } from "../../../server/routing/group-description.ts";
+import { defineInternalTopic, type EnsureTopic } from "../../../server/routing/internal-topics.ts";
+import { onGroup, onTopic } from "../../../server/routing/needs.ts";
+import type { AskPartitions } from "../../../server/routing/peers/peer-call.ts";
+import type { Routing } from "../../../server/routing/routing.ts";
+import type { ShownOffset } from "../../../server/routing/shown-offsets.ts";
+import type { OffsetToCommit } from "../state/groups/kafka-groups-port.ts";
+import { kafkaGroupsOf } from "../state/groups/local-kafka-groups.ts";
 import {
   type CoordinatedPart,
   describeLocally,
   kafkaGroupNotFound,
   type ListedGroups,
   listLocally,
-} from "./local-descriptions.js";
+} from "./local-descriptions.ts";
 
 export interface CommittedAt extends TopicPartition {
   readonly offset: number;

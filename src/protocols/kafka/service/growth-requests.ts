@@ -1,12 +1,12 @@
-import { countdown, ownCall } from "../../../base/call-context.js";
-import { QuireError, toRefusal } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { isTopicName } from "../../../base/names.js";
-import { findWaits } from "../../../server/routing/find-waits.js";
-import { listOffsets } from "../../../server/routing/list-offsets.js";
-import { confirmTopic } from "../../../server/routing/newest-topic.js";
-import type { GrowthRequests } from "../state/groups/child-waits.js";
-import type { KafkaRouting } from "./kafka-routing.js";
+import { countdown, ownCall } from "../../../base/call-context.ts";
+import { QuireError, toRefusal } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { isTopicName } from "../../../base/names.ts";
+import { findWaits } from "../../../server/routing/find-waits.ts";
+import { listOffsets } from "../../../server/routing/list-offsets.ts";
+import { confirmTopic } from "../../../server/routing/newest-topic.ts";
+import type { GrowthRequests } from "../state/groups/child-waits.ts";
+import type { KafkaRouting } from "./kafka-routing.ts";
 
 /** A rebalance may wait for three requests, and the shortest session lasts 6 seconds. */
 const REQUEST_MS_MAX = 1_500;

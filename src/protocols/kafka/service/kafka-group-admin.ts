@@ -1,27 +1,27 @@
 /** Lists, describes, resets and deletes Kafka's groups for Quire's own clients. */
 
-import { type CallContext, maySee } from "../../../base/call-context.js";
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import type { Offset } from "../../../base/ids.js";
-import { featureRefusal } from "../../../base/refusals.js";
-import { KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.js";
-import { visibleSummary } from "../../../server/routing/describe-group.js";
+import { type CallContext, maySee } from "../../../base/call-context.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { Offset } from "../../../base/ids.ts";
+import { featureRefusal } from "../../../base/refusals.ts";
+import { KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.ts";
+import { visibleSummary } from "../../../server/routing/describe-group.ts";
 import type {
   DescribedPartition,
   GroupDescription,
   GroupPlace,
   GroupSummary,
-} from "../../../server/routing/group-description.js";
-import { listOffsets } from "../../../server/routing/list-offsets.js";
-import { catchUpWithTopic } from "../../../server/routing/newest-topic.js";
-import type { GroupOffset, GroupSelection } from "../../../server/routing/request-types.js";
-import type { OffsetReset, ResetResult } from "../../../server/routing/reset-offsets.js";
-import { kafkaCoordinatorOf } from "../state/groups/kafka-groups-port.js";
-import { askLags } from "./ask-lags.js";
-import { ask, askEach } from "./group-requests.js";
-import type { KafkaRouting } from "./kafka-routing.js";
-import { kafkaGroupNotFound, type ListedGroups } from "./local-descriptions.js";
+} from "../../../server/routing/group-description.ts";
+import { listOffsets } from "../../../server/routing/list-offsets.ts";
+import { catchUpWithTopic } from "../../../server/routing/newest-topic.ts";
+import type { GroupOffset, GroupSelection } from "../../../server/routing/request-types.ts";
+import type { OffsetReset, ResetResult } from "../../../server/routing/reset-offsets.ts";
+import { kafkaCoordinatorOf } from "../state/groups/kafka-groups-port.ts";
+import { askLags } from "./ask-lags.ts";
+import { ask, askEach } from "./group-requests.ts";
+import type { KafkaRouting } from "./kafka-routing.ts";
+import { kafkaGroupNotFound, type ListedGroups } from "./local-descriptions.ts";
 
 /** Returns the first selected groups that the caller may see. If there are more, it returns at least one. */
 export async function listKafkaGroups(

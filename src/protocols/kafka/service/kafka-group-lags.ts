@@ -1,21 +1,21 @@
-import { QuireError } from "../../../base/errors.js";
-import { MIB } from "../../../base/limits.js";
-import type { Clock } from "../../../base/ports.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
-import { isLeftWaiting } from "../../../base/topics/partition-wait.js";
-import type { CommittedOffset } from "../../../core/broker/group-offsets/group-offsets-port.js";
-import type { ClusterView } from "../../../core/cluster/view.js";
-import type { GroupReport, KafkaGroupReport } from "../../../core/links/broker-report.js";
-import { PARTITION_LAGS_MAX, type PartitionLag, STALLED_MS } from "../../../server/statistics/group-lags.js";
+import { QuireError } from "../../../base/errors.ts";
+import { MIB } from "../../../base/limits.ts";
+import type { Clock } from "../../../base/ports.ts";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
+import { runSliced, type Sliced } from "../../../base/scheduler/sliced.ts";
+import { isLeftWaiting } from "../../../base/topics/partition-wait.ts";
+import type { CommittedOffset } from "../../../core/broker/group-offsets/group-offsets-port.ts";
+import type { ClusterView } from "../../../core/cluster/view.ts";
+import type { GroupReport, KafkaGroupReport } from "../../../core/links/broker-report.ts";
+import { PARTITION_LAGS_MAX, type PartitionLag, STALLED_MS } from "../../../server/statistics/group-lags.ts";
 import {
   type InspectedGroup,
   inspectGroup,
   type OffsetProgress,
   ownersOf,
   partitionKey,
-} from "../state/groups/inspect-group.js";
-import type { LocalKafkaGroups } from "../state/groups/local-kafka-groups.js";
+} from "../state/groups/inspect-group.ts";
+import type { LocalKafkaGroups } from "../state/groups/local-kafka-groups.ts";
 
 type Lag = Pick<CommittedOffset, "logStartOffset" | "readableOffset" | "abortedRecords" | "lagMs"> & {
   readonly nextOffset: number;

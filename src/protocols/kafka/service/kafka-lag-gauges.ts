@@ -1,8 +1,8 @@
-import { metricsOf } from "../../../base/metrics/metrics-of.js";
-import type { Clock, Metrics } from "../../../base/ports.js";
-import { addLagGauges, type Lags } from "../../../server/statistics/lag-gauges.js";
-import { kafkaMetrics } from "../model/kafka-metrics.js";
-import type { MeasuredKafkaLags } from "./kafka-group-lags.js";
+import { metricsOf } from "../../../base/metrics/metrics-of.ts";
+import type { Clock, Metrics } from "../../../base/ports.ts";
+import { addLagGauges, type Lags } from "../../../server/statistics/lag-gauges.ts";
+import { kafkaMetrics } from "../model/kafka-metrics.ts";
+import type { MeasuredKafkaLags } from "./kafka-group-lags.ts";
 
 export function addKafkaLagGauges(metrics: Metrics, measured: () => MeasuredKafkaLags | undefined, clock: Clock): void {
   addLagGauges(

@@ -1,6 +1,6 @@
-import type { Routing } from "../../../server/routing/routing.js";
-import type { FetchCalls } from "./fetch-calls.js";
-import type { KafkaCalls } from "./group-requests.js";
+import type { Routing } from "../../../server/routing/routing.ts";
+import type { FetchCalls } from "./fetch-calls.ts";
+import type { KafkaCalls } from "./group-requests.ts";
 
 /** `Routing` with the parts that only Kafka uses. */
 export interface KafkaRouting extends Routing {

@@ -1,23 +1,23 @@
 /** What the coordinator of Kafka's groups tells operators, in the shapes of Quire's own groups. */
 
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { KIB, MIB } from "../../../base/limits.js";
-import type { PartitionWait } from "../../../base/topics/partition-wait.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
-import { lastPlace } from "../../../server/routing/describe-group.js";
-import type { DescribedMember, GroupPlace, GroupSummary } from "../../../server/routing/group-description.js";
-import type { Routing } from "../../../server/routing/routing.js";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { KIB, MIB } from "../../../base/limits.ts";
+import type { PartitionWait } from "../../../base/topics/partition-wait.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
+import { lastPlace } from "../../../server/routing/describe-group.ts";
+import type { DescribedMember, GroupPlace, GroupSummary } from "../../../server/routing/group-description.ts";
+import type { Routing } from "../../../server/routing/routing.ts";
 import {
   type InspectedGroup,
   inspectGroup,
   type OffsetProgress,
   ownersOf,
   partitionKey,
-} from "../state/groups/inspect-group.js";
-import type { KafkaGroupCoordinator } from "../state/groups/kafka-group-coordinator.js";
-import type { KafkaMemberDescription } from "../state/groups/kafka-groups-port.js";
-import { kafkaGroupsOf } from "../state/groups/local-kafka-groups.js";
+} from "../state/groups/inspect-group.ts";
+import type { KafkaGroupCoordinator } from "../state/groups/kafka-group-coordinator.ts";
+import type { KafkaMemberDescription } from "../state/groups/kafka-groups-port.ts";
+import { kafkaGroupsOf } from "../state/groups/local-kafka-groups.ts";
 
 export interface ListedGroups {
   /** Sorted by name. */

@@ -1,6 +1,6 @@
-import { features, supports } from "../../../base/feature-level.js";
-import { namedThings } from "../../../base/text/named-things.js";
-import type { StateKind } from "../../../tools/state-kinds/state-kind.js";
+import { features, supports } from "../../../base/feature-level.ts";
+import { namedThings } from "../../../base/text/named-things.ts";
+import type { StateKind } from "../../../tools/state-kinds/state-kind.ts";
 
 const WITH_CONSUMER_GROUPS = { omitted: "", notNamedBecause: "the search for consumer groups includes Kafka's" };
 

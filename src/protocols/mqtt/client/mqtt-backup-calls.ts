@@ -1,9 +1,9 @@
-import { features, supports } from "../../../base/feature-level.js";
-import { type BackupClient, LeaderCalls } from "../../../client/backup/leader-calls.js";
-import type * as messages from "../../../wire/generated/messages.js";
-import type { Init } from "../../../wire/messages/messages.js";
-import type { UnaryMethod } from "../../../wire/method.js";
-import { backupService } from "../../../wire/services.js";
+import { features, supports } from "../../../base/feature-level.ts";
+import { type BackupClient, LeaderCalls } from "../../../client/backup/leader-calls.ts";
+import type * as messages from "../../../wire/generated/messages.ts";
+import type { Init } from "../../../wire/messages/messages.ts";
+import type { UnaryMethod } from "../../../wire/method.ts";
+import { backupService } from "../../../wire/services.ts";
 
 /** The calls of backup.proto for MQTT. Every broker answers them, and all can be repeated. @internal */
 export class MqttBackupCalls {

@@ -1,9 +1,9 @@
 /** The options and pages of the lists of `MqttAdmin`. */
-import { limits } from "../../../base/limits.js";
-import { shown } from "../../../base/shown.js";
-import type { CallLimits } from "../../../client/connection/calls.js";
-import { checkNames, checkNumber, refuse } from "../../../client/options/option-checks.js";
-import type { MqttGaps, MqttMessage, MqttOrder, MqttSelection } from "../model/descriptions.js";
+import { limits } from "../../../base/limits.ts";
+import { shown } from "../../../base/shown.ts";
+import type { CallLimits } from "../../../client/connection/calls.ts";
+import { checkNames, checkNumber, refuse } from "../../../client/options/option-checks.ts";
+import type { MqttGaps, MqttMessage, MqttOrder, MqttSelection } from "../model/descriptions.ts";
 
 interface PageOptions extends CallLimits {
   /** `next` of the previous page. */

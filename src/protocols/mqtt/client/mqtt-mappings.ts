@@ -1,8 +1,8 @@
 /** Reads and edits a list of MQTT mappings. */
-import { QuireError } from "../../../base/errors.js";
-import { limits } from "../../../base/limits.js";
-import { shown } from "../../../base/shown.js";
-import { checkNames, checkNumber, refuse } from "../../../client/options/option-checks.js";
+import { QuireError } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
+import { shown } from "../../../base/shown.ts";
+import { checkNames, checkNumber, refuse } from "../../../client/options/option-checks.ts";
 import {
   checkLevels,
   DEFAULT_MQTT_TOPIC,
@@ -11,8 +11,8 @@ import {
   type MappingTable,
   partitionOfName,
   WHOLE_NAME,
-} from "../model/mapping.js";
-import { covers, nameProblem, sizeProblem } from "../model/names.js";
+} from "../model/mapping.ts";
+import { covers, nameProblem, sizeProblem } from "../model/names.ts";
 
 export interface MqttMappingRequest extends Omit<Mapping, "partitions" | "levels"> {
   /**

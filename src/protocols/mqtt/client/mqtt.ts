@@ -1,17 +1,17 @@
-import { QuireError } from "../../../base/errors.js";
-import { features } from "../../../base/feature-level.js";
-import { limits } from "../../../base/limits.js";
-import { requireFeature } from "../../../base/refusals.js";
-import { shown } from "../../../base/shown.js";
-import { type CallLimits, type Calls, LIMIT_NAMES } from "../../../client/connection/calls.js";
-import type { ClientOptions } from "../../../client/options/connect-options.js";
-import { checkNames, checkNumber } from "../../../client/options/option-checks.js";
-import { plaintextError } from "../../../client/options/security-options.js";
-import { withoutMarks } from "../../../client/shared/without-marks.js";
-import type { ImportMqttUsersRequest, ImportMqttUsersResponse } from "../../../wire/generated/messages.js";
-import type { Init } from "../../../wire/messages/messages.js";
-import type { UnaryMethod } from "../../../wire/method.js";
-import { clusterService } from "../../../wire/services.js";
+import { QuireError } from "../../../base/errors.ts";
+import { features } from "../../../base/feature-level.ts";
+import { limits } from "../../../base/limits.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import { shown } from "../../../base/shown.ts";
+import { type CallLimits, type Calls, LIMIT_NAMES } from "../../../client/connection/calls.ts";
+import type { ClientOptions } from "../../../client/options/connect-options.ts";
+import { checkNames, checkNumber } from "../../../client/options/option-checks.ts";
+import { plaintextError } from "../../../client/options/security-options.ts";
+import { withoutMarks } from "../../../client/shared/without-marks.ts";
+import type { ImportMqttUsersRequest, ImportMqttUsersResponse } from "../../../wire/generated/messages.ts";
+import type { Init } from "../../../wire/messages/messages.ts";
+import type { UnaryMethod } from "../../../wire/method.ts";
+import { clusterService } from "../../../wire/services.ts";
 import type {
   MqttClient,
   MqttClientDetail,
@@ -19,10 +19,10 @@ import type {
   MqttSharedGroup,
   MqttSharedGroupDetail,
   MqttSummary,
-} from "../model/descriptions.js";
-import { type ChangedMappings, type MappingTable, setsLevels } from "../model/mapping.js";
-import { mqttService } from "../model/mqtt-rpcs.js";
-import { nameProblem } from "../model/names.js";
+} from "../model/descriptions.ts";
+import { type ChangedMappings, type MappingTable, setsLevels } from "../model/mapping.ts";
+import { mqttService } from "../model/mqtt-rpcs.ts";
+import { nameProblem } from "../model/names.ts";
 import {
   checkText,
   listRequest,
@@ -31,7 +31,7 @@ import {
   type MqttPage,
   type MqttRetainedOptions,
   type MqttRetainedPage,
-} from "./mqtt-lists.js";
+} from "./mqtt-lists.ts";
 import {
   checkMapping,
   type MqttMappingRequest,
@@ -41,7 +41,7 @@ import {
   toSent,
   withMapping,
   withoutMapping,
-} from "./mqtt-mappings.js";
+} from "./mqtt-mappings.ts";
 
 export interface MqttMapOptions extends CallLimits, Pick<MqttMappingRequest, "partitions" | "levels"> {
   /** 1 is the first. Default: the filter's present position, or else the last one at which it can match. */

@@ -13,18 +13,18 @@ export type {
   MqttSubscription,
   MqttSummary,
   MqttTotals,
-} from "../model/descriptions.js";
+} from "../model/descriptions.ts";
 export type {
   ChangedMappings as ChangedMqttMappings,
   Mapping as MqttMapping,
   MappingTable as MqttMappings,
-} from "../model/mapping.js";
-export type { MqttAdmin, MqttMapOptions, MqttMappingsRequest } from "./mqtt.js";
+} from "../model/mapping.ts";
+export type { MqttAdmin, MqttMapOptions, MqttMappingsRequest } from "./mqtt.ts";
 export type {
   MqttClientsOptions,
   MqttGroupsOptions,
   MqttPage,
   MqttRetainedOptions,
   MqttRetainedPage,
-} from "./mqtt-lists.js";
-export type { MqttMappingRequest, MqttPlace } from "./mqtt-mappings.js";
+} from "./mqtt-lists.ts";
+export type { MqttMappingRequest, MqttPlace } from "./mqtt-mappings.ts";

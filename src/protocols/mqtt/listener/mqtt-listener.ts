@@ -1,13 +1,13 @@
-import type { Clock } from "../../../base/ports.js";
-import type { ListenerParts, SocketListener } from "../../../server/listener/listener.js";
-import { Host } from "../service/host/host.js";
-import type { SysOptions } from "../service/host/sys-reporter.js";
-import type { MqttParts } from "../service/mqtt-parts.js";
-import type { MqttRouting } from "../service/mqtt-routing.js";
-import type { Sessions } from "../service/session-port.js";
-import { Connection } from "./connection/connection.js";
-import type { MqttEdge } from "./connection/mqtt-edge.js";
-import { Turn } from "./connection/turn.js";
+import type { Clock } from "../../../base/ports.ts";
+import type { ListenerParts, SocketListener } from "../../../server/listener/listener.ts";
+import { Host } from "../service/host/host.ts";
+import type { SysOptions } from "../service/host/sys-reporter.ts";
+import type { MqttParts } from "../service/mqtt-parts.ts";
+import type { MqttRouting } from "../service/mqtt-routing.ts";
+import type { Sessions } from "../service/session-port.ts";
+import { Connection } from "./connection/connection.ts";
+import type { MqttEdge } from "./connection/mqtt-edge.ts";
+import { Turn } from "./connection/turn.ts";
 
 const LOGIN_MESSAGES = {
   credentialsRequired: "this broker requires a login; give the client a user name and a password, or a certificate",

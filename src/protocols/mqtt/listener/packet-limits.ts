@@ -1,4 +1,4 @@
-import { KIB } from "../../../base/limits.js";
+import { KIB } from "../../../base/limits.ts";
 
 /** The limits of one connection that no setting changes. */
 export const packetLimits = {

@@ -1,6 +1,6 @@
 /** The reason codes of MQTT 5, and their relation to Quire's errors and to the return codes of MQTT 3.1.1. */
-import { QuireError, type Reason } from "../../../base/errors.js";
-import { type CloseReason, ConnectionRefusal } from "../../../server/listener/connection-refusal.js";
+import { QuireError, type Reason } from "../../../base/errors.ts";
+import { type CloseReason, ConnectionRefusal } from "../../../server/listener/connection-refusal.ts";
 
 export const Code = {
   success: 0x00,

@@ -2,7 +2,7 @@
  * Reads the stored headers of AMQP messages, which docs/reference/amqp.md describes. Records keep them in a build
  * without AMQP too.
  */
-import { KIB } from "../../../base/limits.js";
+import { KIB } from "../../../base/limits.ts";
 
 interface Header {
   readonly key: string;

@@ -2,7 +2,7 @@
  * The standards let a client disconnect at control characters and noncharacters (MQTT 5, section 1.5.4). libmosquitto
  * and Paho for Java do, at each redelivery.
  */
-import { type MessageProperties, NO_PROPERTIES, type StoredMessage } from "./message.js";
+import { type MessageProperties, NO_PROPERTIES, type StoredMessage } from "./message.ts";
 
 export const UNWANTED_CHARACTER = /[\p{Control}\p{Noncharacter_Code_Point}]/u;
 /** Paho for Java 1.2.1 to 1.2.5 also fails at these characters, such as emoji, in its client for MQTT 3.1.1. */

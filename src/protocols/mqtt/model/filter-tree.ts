@@ -1,4 +1,4 @@
-import { hasWildcard } from "./names.js";
+import { hasWildcard } from "./names.ts";
 
 const LEVEL_BYTES = 64;
 

@@ -1,5 +1,5 @@
-import { queueLimits } from "../../../base/limits.js";
-import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
+import { queueLimits } from "../../../base/limits.ts";
+import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.ts";
 
 /**
  * Returns the options with which a message expires in queue groups too. An interval of 0 lasts a second, and one beyond

@@ -1,9 +1,9 @@
 /** Mappings decide which topic holds the messages of a name. The first match wins. */
 
-import { partitionOfKey } from "../../../base/algorithms/murmur2.js";
-import { QuireError } from "../../../base/errors.js";
-import { mqttLimits } from "./mqtt-limits.js";
-import { covers, filterProblem, isShared, sizeProblem } from "./names.js";
+import { partitionOfKey } from "../../../base/algorithms/murmur2.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { mqttLimits } from "./mqtt-limits.ts";
+import { covers, filterProblem, isShared, sizeProblem } from "./names.ts";
 
 /** The topic of the names that no mapping matches. */
 export const DEFAULT_MQTT_TOPIC = "mqtt";

@@ -1,7 +1,7 @@
 /** Converts between MQTT messages and records. docs/reference/mqtt.md lists the headers. */
 import { isUtf8 } from "node:buffer";
-import { limits } from "../../../base/limits.js";
-import { hasAmqpContent } from "./amqp-headers.js";
+import { limits } from "../../../base/limits.ts";
+import { hasAmqpContent } from "./amqp-headers.ts";
 import {
   type Message,
   type MessageProperties,
@@ -9,8 +9,8 @@ import {
   type Qos,
   type StoredMessage,
   type UserProperty,
-} from "./message.js";
-import { nameProblem, sizeProblem } from "./names.js";
+} from "./message.ts";
+import { nameProblem, sizeProblem } from "./names.ts";
 
 interface Header {
   readonly key: string;

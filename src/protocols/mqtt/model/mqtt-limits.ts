@@ -1,6 +1,6 @@
-import { FILTER_LEVELS_MAX } from "../../../base/access/level-filters.js";
-import { assert } from "../../../base/assert.js";
-import { KIB, lineLimits, MIB } from "../../../base/limits.js";
+import { FILTER_LEVELS_MAX } from "../../../base/access/level-filters.ts";
+import { assert } from "../../../base/assert.ts";
+import { KIB, lineLimits, MIB } from "../../../base/limits.ts";
 
 /**
  * The limits of names, sessions and deliveries. Replicas apply those under `coordinator`, so a change of one needs a

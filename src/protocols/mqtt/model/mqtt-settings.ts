@@ -1,18 +1,18 @@
 /** The listener and the settings of MQTT. */
 
-import { isStoredName, STORED_NAMES } from "../../../base/access/access-names.js";
-import { features } from "../../../base/feature-level.js";
-import { KIB, MIB } from "../../../base/limits.js";
-import { formerly } from "../../../base/settings/compatibility.js";
-import { bytes, choice, duration, integer, origins, text, yesOrNo } from "../../../base/settings/kinds.js";
+import { isStoredName, STORED_NAMES } from "../../../base/access/access-names.ts";
+import { features } from "../../../base/feature-level.ts";
+import { KIB, MIB } from "../../../base/limits.ts";
+import { formerly } from "../../../base/settings/compatibility.ts";
+import { bytes, choice, duration, integer, origins, text, yesOrNo } from "../../../base/settings/kinds.ts";
 import {
   type CheckedConfig,
   type HasProtocols,
   type ProtocolSettings,
   type SectionOf,
   sectionOf,
-} from "../../../base/settings/protocol-settings.js";
-import { mqttLimits } from "./mqtt-limits.js";
+} from "../../../base/settings/protocol-settings.ts";
+import { mqttLimits } from "./mqtt-limits.ts";
 
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;

@@ -2,10 +2,10 @@
  * MQTT's topic names and topic filters (section 4.7 of both standards). Quire calls them names and filters, because a
  * topic is a log.
  */
-import { levelsProblem } from "../../../base/access/level-filters.js";
-import { mqttLimits } from "./mqtt-limits.js";
+import { levelsProblem } from "../../../base/access/level-filters.ts";
+import { mqttLimits } from "./mqtt-limits.ts";
 
-export { filterProblem, isShared, withoutShare } from "../../../base/access/level-filters.js";
+export { filterProblem, isShared, withoutShare } from "../../../base/access/level-filters.ts";
 
 /** Returns why a text is no name by the standard, or undefined. */
 export function nameProblem(name: string): string | undefined {

@@ -1,7 +1,7 @@
-import { FilterTree } from "./filter-tree.js";
-import type { StoredMessage } from "./message.js";
-import type { MqttConfig } from "./mqtt-settings.js";
-import { sizeProblem } from "./names.js";
+import { FilterTree } from "./filter-tree.ts";
+import type { StoredMessage } from "./message.ts";
+import type { MqttConfig } from "./mqtt-settings.ts";
+import { sizeProblem } from "./names.ts";
 
 /**
  * Returns the filter for the names that messages from AMQP have, if it differs. RabbitMQ turns the filter `v1.2/#` into

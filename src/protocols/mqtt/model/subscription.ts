@@ -1,6 +1,6 @@
-import { groupBy } from "../../../base/algorithms/group-by.js";
-import type { Qos } from "./message.js";
-import { mqttLimits } from "./mqtt-limits.js";
+import { groupBy } from "../../../base/algorithms/group-by.ts";
+import type { Qos } from "./message.ts";
+import { mqttLimits } from "./mqtt-limits.ts";
 
 export interface SubscriptionOptions {
   readonly qos: Qos;

@@ -1,14 +1,14 @@
 /** The requests about MQTT that brokers send the controller. */
 
-import type { CallContext } from "../../../base/call-context.js";
-import { features } from "../../../base/feature-level.js";
-import { MQTT_PARTITIONS, MQTT_TOPIC } from "../../../base/topics/coordinator-topic.js";
-import { defineInternalTopic, type EnsureTopic } from "../../../server/routing/internal-topics.js";
-import { onCluster } from "../../../server/routing/needs.js";
-import type { Routing } from "../../../server/routing/routing.js";
-import type { MappingTable } from "../model/mapping.js";
-import { changeMqtt } from "../state/mappings/mqtt-admin.js";
-import type { MqttCommand } from "../state/mappings/mqtt-info.js";
+import type { CallContext } from "../../../base/call-context.ts";
+import { features } from "../../../base/feature-level.ts";
+import { MQTT_PARTITIONS, MQTT_TOPIC } from "../../../base/topics/coordinator-topic.ts";
+import { defineInternalTopic, type EnsureTopic } from "../../../server/routing/internal-topics.ts";
+import { onCluster } from "../../../server/routing/needs.ts";
+import type { Routing } from "../../../server/routing/routing.ts";
+import type { MappingTable } from "../model/mapping.ts";
+import { changeMqtt } from "../state/mappings/mqtt-admin.ts";
+import type { MqttCommand } from "../state/mappings/mqtt-info.ts";
 
 export interface MqttControllerCalls {
   change(request: { readonly command: MqttCommand }, call: CallContext): Promise<MappingTable>;

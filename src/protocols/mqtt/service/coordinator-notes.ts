@@ -1,14 +1,14 @@
 /** The values on the line between a host and a coordinator. Its greeting is the host's id. */
-import { partitionOfKey } from "../../../base/algorithms/murmur2.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
-import { MQTT_TOPIC } from "../../../base/topics/coordinator-topic.js";
-import type { ClusterView, PartitionInfo } from "../../../core/cluster/view.js";
-import { encodeRecords } from "../../../server/routing/encode-batch.js";
-import type { Outcome } from "../../../server/routing/peer-outcome.js";
-import type { MessageRecord } from "../model/message-record.js";
-import type { Grant } from "../model/subscription.js";
-import type { EvictionReason } from "../state/sessions/ledger.js";
-import type { HostRequest, InflightMessage, PendingPublish, Scan, SharedDelivery } from "../state/sessions/steps.js";
+import { partitionOfKey } from "../../../base/algorithms/murmur2.ts";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import { MQTT_TOPIC } from "../../../base/topics/coordinator-topic.ts";
+import type { ClusterView, PartitionInfo } from "../../../core/cluster/view.ts";
+import { encodeRecords } from "../../../server/routing/encode-batch.ts";
+import type { Outcome } from "../../../server/routing/peer-outcome.ts";
+import type { MessageRecord } from "../model/message-record.ts";
+import type { Grant } from "../model/subscription.ts";
+import type { EvictionReason } from "../state/sessions/ledger.ts";
+import type { HostRequest, InflightMessage, PendingPublish, Scan, SharedDelivery } from "../state/sessions/steps.ts";
 
 export const SESSIONS_LINE = "seats";
 

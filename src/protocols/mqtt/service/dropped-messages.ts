@@ -1,5 +1,5 @@
-import { type CountDropped, type DropReason, isRequested, type MqttReport } from "../model/losses.js";
-import type { MqttRouting } from "./mqtt-routing.js";
+import { type CountDropped, type DropReason, isRequested, type MqttReport } from "../model/losses.ts";
+import type { MqttRouting } from "./mqtt-routing.ts";
 
 const LOG_PERIOD_MS = 60_000;
 /** A series of losses ends after this time without another. */

@@ -1,6 +1,6 @@
-import type { QuireError } from "../../../base/errors.js";
-import { mqttOf } from "../state/mappings/mqtt-mappings.js";
-import type { MqttRouting } from "./mqtt-routing.js";
+import type { QuireError } from "../../../base/errors.ts";
+import { mqttOf } from "../state/mappings/mqtt-mappings.ts";
+import type { MqttRouting } from "./mqtt-routing.ts";
 
 /** Whether a denied message or will is dropped. Otherwise it costs the connection, unless it can get a reason code. */
 export const dropsDenied = ({ view, mqttBroker: { config } }: MqttRouting): boolean =>

@@ -1,27 +1,27 @@
 /** Imports the users of Mosquitto. It changes no password, and removes no role. */
 
-import { rolesField } from "../../../api/security/access-fields.js";
-import { count, refuseField } from "../../../api/validate.js";
-import { isStoredName, STORED_NAMES } from "../../../base/access/access-names.js";
-import type { CallContext } from "../../../base/call-context.js";
-import { features } from "../../../base/feature-level.js";
-import type { ImportOutcome } from "../../../base/import-entry.js";
-import { requireFeature } from "../../../base/refusals.js";
-import { neverHadPassword, type SetUser } from "../../../core/cluster/access-info.js";
-import { changeAccess, newestAccess } from "../../../server/routing/access.js";
+import { rolesField } from "../../../api/security/access-fields.ts";
+import { count, refuseField } from "../../../api/validate.ts";
+import { isStoredName, STORED_NAMES } from "../../../base/access/access-names.ts";
+import type { CallContext } from "../../../base/call-context.ts";
+import { features } from "../../../base/feature-level.ts";
+import type { ImportOutcome } from "../../../base/import-entry.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import { neverHadPassword, type SetUser } from "../../../core/cluster/access-info.ts";
+import { changeAccess, newestAccess } from "../../../server/routing/access.ts";
 import {
   digestOf,
   importedVerifier,
   MOSQUITTO_ROUNDS_MAX,
   readMosquittoHash,
-} from "../../../server/security/logins/imported-password.js";
-import { keyDerivations } from "../../../server/security/logins/key-derivations.js";
-import { sourceOf } from "../../../server/security/logins/source-of.js";
-import type { ImportMqttUsersRequest, ImportMqttUsersResponse } from "../../../wire/generated/messages.js";
-import { IMPORTED_USERS_PER_REQUEST, importedRoleOf } from "../model/imported-users.js";
-import { mqttOf } from "../state/mappings/mqtt-mappings.js";
-import { dropsDenied } from "./drops-denied.js";
-import type { MqttRouting } from "./mqtt-routing.js";
+} from "../../../server/security/logins/imported-password.ts";
+import { keyDerivations } from "../../../server/security/logins/key-derivations.ts";
+import { sourceOf } from "../../../server/security/logins/source-of.ts";
+import type { ImportMqttUsersRequest, ImportMqttUsersResponse } from "../../../wire/generated/messages.ts";
+import { IMPORTED_USERS_PER_REQUEST, importedRoleOf } from "../model/imported-users.ts";
+import { mqttOf } from "../state/mappings/mqtt-mappings.ts";
+import { dropsDenied } from "./drops-denied.ts";
+import type { MqttRouting } from "./mqtt-routing.ts";
 
 const createIt = (name: string): string =>
   `run quire user create NAME --role ${importedRoleOf(name)}, and repeat the import for its rules`;

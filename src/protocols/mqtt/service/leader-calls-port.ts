@@ -1,4 +1,4 @@
-import type { ReplicaSetId } from "../../../base/ids.js";
+import type { ReplicaSetId } from "../../../base/ids.ts";
 
 /**
  * Requests to the leader of a partition, on this broker or another. Requests and answers are JSON, and part of the

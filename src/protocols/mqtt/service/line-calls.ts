@@ -1,13 +1,13 @@
-import { countdown } from "../../../base/call-context.js";
-import { QuireError } from "../../../base/errors.js";
-import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
-import type { Dial } from "../../../server/routing/peers/lines.js";
-import type { Line, LineEvents } from "../../../server/routing/peers/pipe.js";
-import { isMissing } from "../../../server/routing/topic-lookup.js";
-import { mqttLimits } from "../model/mqtt-limits.js";
-import type { LeaderCall, LeaderCalls } from "./leader-calls-port.js";
-import type { MqttRouting } from "./mqtt-routing.js";
-import { expected, retrying } from "./retrying.js";
+import { countdown } from "../../../base/call-context.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
+import type { Dial } from "../../../server/routing/peers/lines.ts";
+import type { Line, LineEvents } from "../../../server/routing/peers/pipe.ts";
+import { isMissing } from "../../../server/routing/topic-lookup.ts";
+import { mqttLimits } from "../model/mqtt-limits.ts";
+import type { LeaderCall, LeaderCalls } from "./leader-calls-port.ts";
+import type { MqttRouting } from "./mqtt-routing.ts";
+import { expected, retrying } from "./retrying.ts";
 
 /**
  * A call is a line whose greeting is the request, and whose only value is the answer. The released requests of MQTT

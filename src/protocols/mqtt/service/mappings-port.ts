@@ -1,6 +1,6 @@
 /** Which partitions hold the messages of which names. */
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
 
 /** A partition whose records can be MQTT messages. */
 export interface Source extends TopicPartition {

@@ -1,17 +1,17 @@
 /** Decides whether and where a message of a client can be stored. */
-import { QuireError } from "../../../base/errors.js";
-import { KIB, limits } from "../../../base/limits.js";
-import { metadataNotRead } from "../../../base/refusals.js";
-import { shown } from "../../../base/shown.js";
-import { LARGE_RECORD_REMEDY } from "../../../base/topics/size-limits.js";
-import { sizeLimitsFor } from "../../../server/routing/encode-batch.js";
-import { UNWANTED_CHARACTER } from "../model/deliverable.js";
-import { DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
-import { mqttLimits } from "../model/mqtt-limits.js";
-import { sizeProblem } from "../model/names.js";
-import { mqttOf } from "../state/mappings/mqtt-mappings.js";
-import type { Source } from "./mappings-port.js";
-import type { MqttRouting } from "./mqtt-routing.js";
+import { QuireError } from "../../../base/errors.ts";
+import { KIB, limits } from "../../../base/limits.ts";
+import { metadataNotRead } from "../../../base/refusals.ts";
+import { shown } from "../../../base/shown.ts";
+import { LARGE_RECORD_REMEDY } from "../../../base/topics/size-limits.ts";
+import { sizeLimitsFor } from "../../../server/routing/encode-batch.ts";
+import { UNWANTED_CHARACTER } from "../model/deliverable.ts";
+import { DEFAULT_MQTT_TOPIC } from "../model/mapping.ts";
+import { mqttLimits } from "../model/mqtt-limits.ts";
+import { sizeProblem } from "../model/names.ts";
+import { mqttOf } from "../state/mappings/mqtt-mappings.ts";
+import type { Source } from "./mappings-port.ts";
+import type { MqttRouting } from "./mqtt-routing.ts";
 
 /** Like `Mappings.targetOf`, and creates the default topic if it is missing. @throws QuireError */
 export async function preparedHome({ mqtt: { mappings }, view }: MqttRouting, name: string): Promise<Source> {

@@ -1,22 +1,22 @@
 /** The methods of BackupService for MQTT. */
 
-import type { Edge } from "../../../api/edge.js";
-import { integer, offsetField, partitionNumber, refuseField, topicName } from "../../../api/validate.js";
-import { partitionOfKey } from "../../../base/algorithms/murmur2.js";
-import { type CallContext, maySee } from "../../../base/call-context.js";
-import { features } from "../../../base/feature-level.js";
-import { copyLimits } from "../../../base/records/copied-batch.js";
-import { requireFeature } from "../../../base/refusals.js";
-import { MQTT_PARTITIONS } from "../../../base/topics/coordinator-topic.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
-import { checkReady } from "../../../server/routing/topics.js";
-import type * as messages from "../../../wire/generated/messages.js";
-import type { Empty, Init } from "../../../wire/messages/messages.js";
-import { mqttOf } from "../state/mappings/mqtt-mappings.js";
-import { checkPage } from "../state/sessions/backup/saved-rows.js";
-import * as retained from "./backup/retained-backup.js";
-import type { MqttParts } from "./mqtt-parts.js";
-import type { MqttRouting } from "./mqtt-routing.js";
+import type { Edge } from "../../../api/edge.ts";
+import { integer, offsetField, partitionNumber, refuseField, topicName } from "../../../api/validate.ts";
+import { partitionOfKey } from "../../../base/algorithms/murmur2.ts";
+import { type CallContext, maySee } from "../../../base/call-context.ts";
+import { features } from "../../../base/feature-level.ts";
+import { copyLimits } from "../../../base/records/copied-batch.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import { MQTT_PARTITIONS } from "../../../base/topics/coordinator-topic.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
+import { checkReady } from "../../../server/routing/topics.ts";
+import type * as messages from "../../../wire/generated/messages.ts";
+import type { Empty, Init } from "../../../wire/messages/messages.ts";
+import { mqttOf } from "../state/mappings/mqtt-mappings.ts";
+import { checkPage } from "../state/sessions/backup/saved-rows.ts";
+import * as retained from "./backup/retained-backup.ts";
+import type { MqttParts } from "./mqtt-parts.ts";
+import type { MqttRouting } from "./mqtt-routing.ts";
 
 /** Answers from the view, because mirrors and the backups of other topics must work without a controller. */
 export async function listSources(

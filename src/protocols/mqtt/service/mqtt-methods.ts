@@ -1,21 +1,21 @@
-import type { Edge } from "../../../api/edge.js";
-import { ADMIN_MS, LOOKUP_MS, type MethodRow, onlyFor, unary } from "../../../api/method-row.js";
-import { altersCluster, describesCluster } from "../../../api/security/needs.js";
-import { READ, writeOf } from "../../../api/security/usage.js";
-import { shortened } from "../../../base/shown.js";
-import { whole } from "../../../server/listener/grpc/method-rules.js";
-import { onCluster, onTopic } from "../../../server/routing/needs.js";
-import { backupService } from "../../../wire/services.js";
-import { IMPORTED_USERS_PER_REQUEST } from "../model/imported-users.js";
-import { mappingLimits } from "../model/mapping.js";
-import { mqttLimits } from "../model/mqtt-limits.js";
-import { mqttService } from "../model/mqtt-rpcs.js";
-import { importUsers } from "./import-users.js";
-import { listMappings, setMappings } from "./mappings/change-mappings.js";
-import * as mqttBackup from "./mqtt-backup-service.js";
-import type { MqttParts } from "./mqtt-parts.js";
-import type { MqttRouting } from "./mqtt-routing.js";
-import * as mqtt from "./mqtt-service.js";
+import type { Edge } from "../../../api/edge.ts";
+import { ADMIN_MS, LOOKUP_MS, type MethodRow, onlyFor, unary } from "../../../api/method-row.ts";
+import { altersCluster, describesCluster } from "../../../api/security/needs.ts";
+import { READ, writeOf } from "../../../api/security/usage.ts";
+import { shortened } from "../../../base/shown.ts";
+import { whole } from "../../../server/listener/grpc/method-rules.ts";
+import { onCluster, onTopic } from "../../../server/routing/needs.ts";
+import { backupService } from "../../../wire/services.ts";
+import { IMPORTED_USERS_PER_REQUEST } from "../model/imported-users.ts";
+import { mappingLimits } from "../model/mapping.ts";
+import { mqttLimits } from "../model/mqtt-limits.ts";
+import { mqttService } from "../model/mqtt-rpcs.ts";
+import { importUsers } from "./import-users.ts";
+import { listMappings, setMappings } from "./mappings/change-mappings.ts";
+import * as mqttBackup from "./mqtt-backup-service.ts";
+import type { MqttParts } from "./mqtt-parts.ts";
+import type { MqttRouting } from "./mqtt-routing.ts";
+import * as mqtt from "./mqtt-service.ts";
 
 const adminMethods: readonly MethodRow<Edge & MqttRouting<MqttParts>>[] = onlyFor("clients", [
   unary(mqttService.ListMqttMappings, {

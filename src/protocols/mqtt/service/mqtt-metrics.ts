@@ -1,10 +1,10 @@
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import { metricsOf } from "../../../base/metrics/metrics-of.js";
-import type { Metrics } from "../../../base/ports.js";
-import { DROP_REASONS } from "../model/losses.js";
-import { mqttMetrics } from "../model/mqtt-metrics.js";
-import type { MqttParts } from "./mqtt-parts.js";
-import type { MqttRouting } from "./mqtt-routing.js";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import { metricsOf } from "../../../base/metrics/metrics-of.ts";
+import type { Metrics } from "../../../base/ports.ts";
+import { DROP_REASONS } from "../model/losses.ts";
+import { mqttMetrics } from "../model/mqtt-metrics.ts";
+import type { MqttParts } from "./mqtt-parts.ts";
+import type { MqttRouting } from "./mqtt-routing.ts";
 
 /**
  * Registers the metrics of MQTT. Counters exist from the start, because Prometheus sees no increase in the first value

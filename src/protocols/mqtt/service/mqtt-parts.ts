@@ -1,21 +1,21 @@
 import { setMaxListeners } from "node:events";
-import { brokerStops } from "../../../server/routing/peers/lines.js";
-import type { ProducerIds } from "../../../server/routing/producer-ids.js";
-import { MqttOperator } from "./admin/mqtt-operator.js";
-import { topicReaders } from "./admin/topic-readers.js";
-import { SessionBackup } from "./backup/session-backup.js";
-import { defineMqttControllerCalls, type MqttControllerCalls } from "./controller-calls.js";
-import { Coordinators } from "./coordinator/coordinators.js";
-import type { ExchangeLink } from "./crossing/exchange-link.js";
-import { DroppedMessages } from "./dropped-messages.js";
-import { MessageCache } from "./feed/message-cache.js";
-import { SourceRanges } from "./feed/source-ranges.js";
-import type { Host } from "./host/host.js";
-import { LineCalls } from "./line-calls.js";
-import { LocalMappings } from "./mappings/local-mappings.js";
-import type { Mappings } from "./mappings-port.js";
-import type { MqttRouting } from "./mqtt-routing.js";
-import { Retained } from "./retained/retained.js";
+import { brokerStops } from "../../../server/routing/peers/lines.ts";
+import type { ProducerIds } from "../../../server/routing/producer-ids.ts";
+import { MqttOperator } from "./admin/mqtt-operator.ts";
+import { topicReaders } from "./admin/topic-readers.ts";
+import { SessionBackup } from "./backup/session-backup.ts";
+import { defineMqttControllerCalls, type MqttControllerCalls } from "./controller-calls.ts";
+import { Coordinators } from "./coordinator/coordinators.ts";
+import type { ExchangeLink } from "./crossing/exchange-link.ts";
+import { DroppedMessages } from "./dropped-messages.ts";
+import { MessageCache } from "./feed/message-cache.ts";
+import { SourceRanges } from "./feed/source-ranges.ts";
+import type { Host } from "./host/host.ts";
+import { LineCalls } from "./line-calls.ts";
+import { LocalMappings } from "./mappings/local-mappings.ts";
+import type { Mappings } from "./mappings-port.ts";
+import type { MqttRouting } from "./mqtt-routing.ts";
+import { Retained } from "./retained/retained.ts";
 
 /** The services of MQTT. Every broker has them, because any broker may lead a source or a coordinator. */
 export class MqttParts {

@@ -1,10 +1,10 @@
-import { groupBy } from "../../../base/algorithms/group-by.js";
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import { formatDuration, formatShare, plural } from "../../../base/text/format.js";
-import type { BrokerReport } from "../../../core/links/broker-report.js";
-import type { Findings } from "../../../server/statistics/problems/findings.js";
-import type { Problem } from "../../../server/statistics/problems/problem.js";
-import { explainDrop, type MqttReport } from "../model/losses.js";
+import { groupBy } from "../../../base/algorithms/group-by.ts";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import { formatDuration, formatShare, plural } from "../../../base/text/format.ts";
+import type { BrokerReport } from "../../../core/links/broker-report.ts";
+import type { Findings } from "../../../server/statistics/problems/findings.ts";
+import type { Problem } from "../../../server/statistics/problems/problem.ts";
+import { explainDrop, type MqttReport } from "../model/losses.ts";
 
 /** The field is null in the report of a release without MQTT. */
 type ReportWithMqtt = BrokerReport & { readonly mqtt?: MqttReport | null };

@@ -1,19 +1,19 @@
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { Logger } from "../../../base/ports.js";
-import type { RecordCodec } from "../../../core/broker/formats/record-codec.js";
-import type { LeaderServices } from "../../../core/broker/leader-services.js";
-import type { ServedPartition, ServedPartitions } from "../../../core/broker/partition/served-partitions.js";
-import type { ProducerIds } from "../../../server/routing/producer-ids.js";
-import type { Routing } from "../../../server/routing/routing.js";
-import type { MqttConfig } from "../model/mqtt-settings.js";
-import type { MqttControllerCalls } from "./controller-calls.js";
-import type { ExchangeLink } from "./crossing/exchange-link.js";
-import type { DroppedMessages } from "./dropped-messages.js";
-import type { MessageCache } from "./feed/message-cache.js";
-import type { SourceRanges } from "./feed/source-ranges.js";
-import type { LineCalls } from "./line-calls.js";
-import type { Mappings } from "./mappings-port.js";
-import type { Retained } from "./retained/retained.js";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { Logger } from "../../../base/ports.ts";
+import type { RecordCodec } from "../../../core/broker/formats/record-codec.ts";
+import type { LeaderServices } from "../../../core/broker/leader-services.ts";
+import type { ServedPartition, ServedPartitions } from "../../../core/broker/partition/served-partitions.ts";
+import type { ProducerIds } from "../../../server/routing/producer-ids.ts";
+import type { Routing } from "../../../server/routing/routing.ts";
+import type { MqttConfig } from "../model/mqtt-settings.ts";
+import type { MqttControllerCalls } from "./controller-calls.ts";
+import type { ExchangeLink } from "./crossing/exchange-link.ts";
+import type { DroppedMessages } from "./dropped-messages.ts";
+import type { MessageCache } from "./feed/message-cache.ts";
+import type { SourceRanges } from "./feed/source-ranges.ts";
+import type { LineCalls } from "./line-calls.ts";
+import type { Mappings } from "./mappings-port.ts";
+import type { Retained } from "./retained/retained.ts";
 
 /** The parts that all services of MQTT may use. */
 export interface SharedParts {

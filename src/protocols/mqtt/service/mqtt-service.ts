@@ -1,24 +1,24 @@
 /** The handlers of MqttService for sessions, shared groups and retained messages. */
 
-import { integer, integerOr, refuseField } from "../../../api/validate.js";
-import { implied } from "../../../base/access/access.js";
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import type { CallContext } from "../../../base/call-context.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { limits, MIB } from "../../../base/limits.js";
-import { requireFeature } from "../../../base/refusals.js";
-import { shown } from "../../../base/shown.js";
-import { checkReady } from "../../../server/routing/topics.js";
-import type * as wire from "../../../wire/generated/messages.js";
-import { MQTT_ORDERS, MQTT_STATES, type MqttMessage } from "../model/descriptions.js";
-import type { StoredMessage } from "../model/message.js";
-import { bytesOfRecord, recordOfMessage } from "../model/message-record.js";
-import { mqttLimits } from "../model/mqtt-limits.js";
-import { isShared } from "../model/names.js";
-import type { ListQuery } from "./admin/local-state.js";
-import type { Page } from "./admin/pages.js";
-import type { MqttParts } from "./mqtt-parts.js";
-import type { MqttRouting } from "./mqtt-routing.js";
+import { integer, integerOr, refuseField } from "../../../api/validate.ts";
+import { implied } from "../../../base/access/access.ts";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import type { CallContext } from "../../../base/call-context.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { limits, MIB } from "../../../base/limits.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import { shown } from "../../../base/shown.ts";
+import { checkReady } from "../../../server/routing/topics.ts";
+import type * as wire from "../../../wire/generated/messages.ts";
+import { MQTT_ORDERS, MQTT_STATES, type MqttMessage } from "../model/descriptions.ts";
+import type { StoredMessage } from "../model/message.ts";
+import { bytesOfRecord, recordOfMessage } from "../model/message-record.ts";
+import { mqttLimits } from "../model/mqtt-limits.ts";
+import { isShared } from "../model/names.ts";
+import type { ListQuery } from "./admin/local-state.ts";
+import type { Page } from "./admin/pages.ts";
+import type { MqttParts } from "./mqtt-parts.ts";
+import type { MqttRouting } from "./mqtt-routing.ts";
 
 const PAGE_SIZE = 100;
 /**

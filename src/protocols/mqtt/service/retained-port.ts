@@ -1,5 +1,5 @@
-import type { StoredMessage } from "../model/message.js";
-import type { Source } from "./mappings-port.js";
+import type { StoredMessage } from "../model/message.ts";
+import type { Source } from "./mappings-port.ts";
 
 export interface RetainedQuery {
   readonly source: Source;

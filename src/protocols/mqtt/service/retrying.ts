@@ -1,8 +1,8 @@
-import { InvariantError } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { retryDelayMs } from "../../../base/retry.js";
-import { awaitView } from "../../../server/routing/await-view.js";
-import type { MqttRouting } from "./mqtt-routing.js";
+import { InvariantError } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { retryDelayMs } from "../../../base/retry.ts";
+import { awaitView } from "../../../server/routing/await-view.ts";
+import type { MqttRouting } from "./mqtt-routing.ts";
 
 const DELAYS = { retryDelayMsMin: 20, retryDelayMsMax: 500 };
 /** After about half a minute at the earliest, so that no election is logged. */

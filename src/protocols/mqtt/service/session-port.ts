@@ -2,10 +2,10 @@
  * What the MQTT listener and the sessions give each other. The listener knows packets, and the sessions know the
  * cluster.
  */
-import type { QuireError } from "../../../base/errors.js";
-import type { SessionCall } from "../../../server/security/session-call.js";
-import type { Message, Qos, StoredMessage } from "../model/message.js";
-import type { SubscriptionRequest } from "../model/subscription.js";
+import type { QuireError } from "../../../base/errors.ts";
+import type { SessionCall } from "../../../server/security/session-call.ts";
+import type { Message, Qos, StoredMessage } from "../model/message.ts";
+import type { SubscriptionRequest } from "../model/subscription.ts";
 
 export interface SessionRequest {
   /** Not empty, and at most `mqttLimits.clientIdBytes`. */

@@ -1,6 +1,6 @@
-import { QuireError } from "../../../base/errors.js";
-import { mqttLimits } from "../model/mqtt-limits.js";
-import type { EvictionReason } from "../state/sessions/ledger.js";
+import { QuireError } from "../../../base/errors.ts";
+import { mqttLimits } from "../model/mqtt-limits.ts";
+import type { EvictionReason } from "../state/sessions/ledger.ts";
 
 export function evictionError(why: EvictionReason): QuireError {
   if (why === "taken over")

@@ -1,7 +1,7 @@
-import { type Permission, waivable } from "../../../base/access/access.js";
-import type { ClusterView } from "../../../core/cluster/view.js";
-import { DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
-import { mqttOf } from "../state/mappings/mqtt-mappings.js";
+import { type Permission, waivable } from "../../../base/access/access.ts";
+import type { ClusterView } from "../../../core/cluster/view.ts";
+import { DEFAULT_MQTT_TOPIC } from "../model/mapping.ts";
+import { mqttOf } from "../state/mappings/mqtt-mappings.ts";
 
 /**
  * Deleting MQTT's default topic needs the permission of the commands that delete its sessions and retained messages.

@@ -1,23 +1,23 @@
 /** Keeps the wills that a device has left under other client ids from following its "online". */
 
 import { hash } from "node:crypto";
-import { groupBy } from "../../../base/algorithms/group-by.js";
-import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
-import { QuireError } from "../../../base/errors.js";
-import { features } from "../../../base/feature-level.js";
-import { metadataNotRead } from "../../../base/refusals.js";
-import { MQTT_TOPIC } from "../../../base/topics/coordinator-topic.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
-import { onCluster } from "../../../server/routing/needs.js";
-import type { Ask } from "../../../server/routing/peers/peer-call.js";
-import type { Message } from "../model/message.js";
-import { mqttLimits } from "../model/mqtt-limits.js";
-import type { Device, Newcomer } from "../state/sessions/steps.js";
-import type { Coordinator } from "./coordinator/coordinator.js";
-import type { CoordinatorParts } from "./coordinator/coordinators.js";
-import { hasEarlierWills, settleEarlierWills } from "./coordinator/earlier-wills.js";
-import type { MqttRouting } from "./mqtt-routing.js";
-import { expected, retrying } from "./retrying.js";
+import { groupBy } from "../../../base/algorithms/group-by.ts";
+import { type CallContext, countdown, ownCall } from "../../../base/call-context.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { features } from "../../../base/feature-level.ts";
+import { metadataNotRead } from "../../../base/refusals.ts";
+import { MQTT_TOPIC } from "../../../base/topics/coordinator-topic.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
+import { onCluster } from "../../../server/routing/needs.ts";
+import type { Ask } from "../../../server/routing/peers/peer-call.ts";
+import type { Message } from "../model/message.ts";
+import { mqttLimits } from "../model/mqtt-limits.ts";
+import type { Device, Newcomer } from "../state/sessions/steps.ts";
+import type { Coordinator } from "./coordinator/coordinator.ts";
+import type { CoordinatorParts } from "./coordinator/coordinators.ts";
+import { hasEarlierWills, settleEarlierWills } from "./coordinator/earlier-wills.ts";
+import type { MqttRouting } from "./mqtt-routing.ts";
+import { expected, retrying } from "./retrying.ts";
 
 /** Is answered with the indexes of the newcomers that have earlier wills. */
 interface Search {

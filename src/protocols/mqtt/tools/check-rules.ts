@@ -1,6 +1,6 @@
-import { bypassedDenials, type RuleCheck } from "../../../cli/access/rule-warnings.js";
-import { DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
-import { covers, overlap } from "../model/names.js";
+import { bypassedDenials, type RuleCheck } from "../../../cli/access/rule-warnings.ts";
+import { DEFAULT_MQTT_TOPIC } from "../model/mapping.ts";
+import { covers, overlap } from "../model/names.ts";
 
 /** Warns of denials for MQTT topics that a rule for their Quire topic gets around. */
 export const checkRules: RuleCheck = (quire, added) =>

@@ -1,12 +1,12 @@
 /** The choice of an import from Mosquitto to drop denied messages, as a kind of state. */
 
-import { InvariantError } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { features } from "../../../base/feature-level.js";
-import type { Quire } from "../../../client/index.js";
-import { choice, record, type ValueOf } from "../../../tools/cluster-file/format/shapes.js";
-import { may, type Section } from "../../../tools/cluster-file/sections/section.js";
-import type { StateKind } from "../../../tools/state-kinds/state-kind.js";
+import { InvariantError } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { features } from "../../../base/feature-level.ts";
+import type { Quire } from "../../../client/index.ts";
+import { choice, record, type ValueOf } from "../../../tools/cluster-file/format/shapes.ts";
+import { may, type Section } from "../../../tools/cluster-file/sections/section.ts";
+import type { StateKind } from "../../../tools/state-kinds/state-kind.ts";
 
 export const DROPPING = "the choice to drop denied MQTT messages";
 

@@ -1,7 +1,7 @@
-import { printable } from "../../../base/text/fit-text.js";
-import { plural } from "../../../base/text/format.js";
-import type { Quire } from "../../../client/index.js";
-import { DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
+import { printable } from "../../../base/text/fit-text.ts";
+import { plural } from "../../../base/text/format.ts";
+import type { Quire } from "../../../client/index.ts";
+import { DEFAULT_MQTT_TOPIC } from "../model/mapping.ts";
 
 /** A mapping has its own number of partitions, which a growth does not change. */
 export const mqttGrowthNotes = {

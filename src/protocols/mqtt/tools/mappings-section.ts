@@ -1,22 +1,22 @@
-import { QuireError } from "../../../base/errors.js";
-import { features } from "../../../base/feature-level.js";
-import { limits } from "../../../base/limits.js";
-import { checkTopicName } from "../../../base/names.js";
-import { requireFeature } from "../../../base/refusals.js";
-import type { Quire } from "../../../client/index.js";
-import { inlineYaml } from "../../../tools/cluster-file/format/inline-yaml.js";
-import { count, list, record, text, type ValueOf } from "../../../tools/cluster-file/format/shapes.js";
+import { QuireError } from "../../../base/errors.ts";
+import { features } from "../../../base/feature-level.ts";
+import { limits } from "../../../base/limits.ts";
+import { checkTopicName } from "../../../base/names.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import type { Quire } from "../../../client/index.ts";
+import { inlineYaml } from "../../../tools/cluster-file/format/inline-yaml.ts";
+import { count, list, record, text, type ValueOf } from "../../../tools/cluster-file/format/shapes.ts";
 import {
   type Action,
   may,
   type Planning,
   refuseSetting,
   type Section,
-} from "../../../tools/cluster-file/sections/section.js";
-import { topicLabel, topics } from "../../../tools/cluster-file/sections/topics.js";
-import { checkLevels, checkMappingFilters, DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
-import { mqttLimits } from "../model/mqtt-limits.js";
-import { covers } from "../model/names.js";
+} from "../../../tools/cluster-file/sections/section.ts";
+import { topicLabel, topics } from "../../../tools/cluster-file/sections/topics.ts";
+import { checkLevels, checkMappingFilters, DEFAULT_MQTT_TOPIC } from "../model/mapping.ts";
+import { mqttLimits } from "../model/mqtt-limits.ts";
+import { covers } from "../model/names.ts";
 
 const shape = record(
   {

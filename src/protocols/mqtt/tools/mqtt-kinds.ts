@@ -1,9 +1,9 @@
-import type { Quire } from "../../../client/index.js";
-import type { StateKind } from "../../../tools/state-kinds/state-kind.js";
-import { MqttBackupCalls } from "../client/mqtt-backup-calls.js";
-import { mqttPart } from "./backup/mqtt-part.js";
-import { droppingKind } from "./dropping-kind.js";
-import { mqttMappings } from "./mappings-section.js";
+import type { Quire } from "../../../client/index.ts";
+import type { StateKind } from "../../../tools/state-kinds/state-kind.ts";
+import { MqttBackupCalls } from "../client/mqtt-backup-calls.ts";
+import { mqttPart } from "./backup/mqtt-part.ts";
+import { droppingKind } from "./dropping-kind.ts";
+import { mqttMappings } from "./mappings-section.ts";
 
 const ORDINARY_COPY =
   "holds MQTT messages, and is copied as an ordinary topic, without mappings, retained messages and sessions; " +

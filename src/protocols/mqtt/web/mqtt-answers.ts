@@ -11,8 +11,8 @@
  * | `POST /mqtt/map` with `{ filter, topic, levels }`, `POST /mqtt/unmap` with `{ filter }`; `GET /mqtt/payload?name=` | `MqttMappings`; the bytes, as a download |
  */
 
-import type { Data } from "../../../console/api/messages.js";
-import type { MqttClientDetail, MqttMessage } from "../client/public-types.js";
+import type { Data } from "../../../console/api/messages.ts";
+import type { MqttClientDetail, MqttMessage } from "../client/public-types.ts";
 
 /** The payload is absent unless the user may read the MQTT topic. */
 export interface ShownMqttMessage extends Omit<MqttMessage, "payload" | "correlationData"> {

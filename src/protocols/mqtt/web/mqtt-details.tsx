@@ -1,25 +1,25 @@
 /** The pages of one MQTT session, shared group and retained message. */
 
 import type { ComponentChildren } from "preact";
-import type { MqttCounts, MqttSharedGroupDetail, MqttSubscription } from "../../../client/index.js";
-import type { CountAnswer } from "../../../console/api/messages.js";
-import { formatCount, formatDuration, formatTime, plural } from "../../../console/web/model/format.js";
-import { isWhole, ValueView } from "../../../console/web/pages/value-view.js";
-import { confirmChange } from "../../../console/web/parts/confirm.js";
-import { Figures } from "../../../console/web/parts/figures.js";
-import { Page } from "../../../console/web/parts/page.js";
-import { ActionButton } from "../../../console/web/parts/permitted.js";
-import { Loaded } from "../../../console/web/parts/state.js";
-import { type Column, Table } from "../../../console/web/parts/table.js";
-import { Text } from "../../../console/web/parts/text.js";
-import { toast } from "../../../console/web/parts/toast.js";
-import { measuredMs } from "../../../console/web/shell/cluster.js";
-import { usePolled } from "../../../console/web/shell/polled.js";
-import { zone } from "../../../console/web/shell/preferences.js";
-import { post, withQuery } from "../../../console/web/shell/requests.js";
-import { onCluster } from "../../../console/web/shell/rights.js";
-import type { MqttClientAnswer, ShownMqttMessage } from "./mqtt-answers.js";
-import { mqttLink } from "./mqtt-link.js";
+import type { MqttCounts, MqttSharedGroupDetail, MqttSubscription } from "../../../client/index.ts";
+import type { CountAnswer } from "../../../console/api/messages.ts";
+import { formatCount, formatDuration, formatTime, plural } from "../../../console/web/model/format.ts";
+import { isWhole, ValueView } from "../../../console/web/pages/value-view.tsx";
+import { confirmChange } from "../../../console/web/parts/confirm.tsx";
+import { Figures } from "../../../console/web/parts/figures.tsx";
+import { Page } from "../../../console/web/parts/page.tsx";
+import { ActionButton } from "../../../console/web/parts/permitted.tsx";
+import { Loaded } from "../../../console/web/parts/state.tsx";
+import { type Column, Table } from "../../../console/web/parts/table.tsx";
+import { Text } from "../../../console/web/parts/text.tsx";
+import { toast } from "../../../console/web/parts/toast.tsx";
+import { measuredMs } from "../../../console/web/shell/cluster.ts";
+import { usePolled } from "../../../console/web/shell/polled.ts";
+import { zone } from "../../../console/web/shell/preferences.ts";
+import { post, withQuery } from "../../../console/web/shell/requests.ts";
+import { onCluster } from "../../../console/web/shell/rights.ts";
+import type { MqttClientAnswer, ShownMqttMessage } from "./mqtt-answers.ts";
+import { mqttLink } from "./mqtt-link.ts";
 import {
   DELETE_RETAINED_EFFECT,
   DELETE_SESSION_EFFECT,
@@ -31,7 +31,7 @@ import {
   optionsText,
   sinceText,
   stateText,
-} from "./mqtt-model.js";
+} from "./mqtt-model.ts";
 
 export const POLL_MS = 3_000;
 

@@ -1,17 +1,17 @@
-import type { MqttMappings } from "../../../client/index.js";
-import { formatCount } from "../../../console/web/model/format.js";
-import { change } from "../../../console/web/parts/change.js";
-import { ActionRow, confirmChange } from "../../../console/web/parts/confirm.js";
-import { Dialog, openDialog } from "../../../console/web/parts/dialog.js";
-import { Field, useForm } from "../../../console/web/parts/field.js";
-import { ActionButton } from "../../../console/web/parts/permitted.js";
-import { rowActions } from "../../../console/web/parts/row-actions.js";
-import { Loaded } from "../../../console/web/parts/state.js";
-import { type Column, Table } from "../../../console/web/parts/table.js";
-import { Text } from "../../../console/web/parts/text.js";
-import { usePolled } from "../../../console/web/shell/polled.js";
-import { ALTER_CLUSTER, mayChange } from "../../../console/web/shell/rights.js";
-import { links } from "../../../console/web/shell/route.js";
+import type { MqttMappings } from "../../../client/index.ts";
+import { formatCount } from "../../../console/web/model/format.ts";
+import { change } from "../../../console/web/parts/change.ts";
+import { ActionRow, confirmChange } from "../../../console/web/parts/confirm.tsx";
+import { Dialog, openDialog } from "../../../console/web/parts/dialog.tsx";
+import { Field, useForm } from "../../../console/web/parts/field.tsx";
+import { ActionButton } from "../../../console/web/parts/permitted.tsx";
+import { rowActions } from "../../../console/web/parts/row-actions.tsx";
+import { Loaded } from "../../../console/web/parts/state.tsx";
+import { type Column, Table } from "../../../console/web/parts/table.tsx";
+import { Text } from "../../../console/web/parts/text.tsx";
+import { usePolled } from "../../../console/web/shell/polled.ts";
+import { ALTER_CLUSTER, mayChange } from "../../../console/web/shell/rights.ts";
+import { links } from "../../../console/web/shell/route.ts";
 
 type Mapping = MqttMappings["mappings"][number];
 

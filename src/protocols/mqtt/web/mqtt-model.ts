@@ -1,7 +1,7 @@
 /** The texts about MQTT that the console and the command line share. */
-import type { MqttClient, MqttClientDetail, MqttGaps, MqttSubscription } from "../../../client/index.js";
-import { formatBytes, formatDuration, plural, UNKNOWN } from "../../../console/web/model/format.js";
-import type { ShownMqttMessage } from "./mqtt-answers.js";
+import type { MqttClient, MqttClientDetail, MqttGaps, MqttSubscription } from "../../../client/index.ts";
+import { formatBytes, formatDuration, plural, UNKNOWN } from "../../../console/web/model/format.ts";
+import type { ShownMqttMessage } from "./mqtt-answers.ts";
 
 export const DELETE_SESSION_EFFECT =
   "Its connection is closed, its will is sent, and its subscriptions and backlog are discarded. " +

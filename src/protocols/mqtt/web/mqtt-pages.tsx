@@ -1,12 +1,12 @@
-import { Item, PROTOCOL_POLL_MS } from "../../../console/web/shell/navigation.js";
-import { usePolled } from "../../../console/web/shell/polled.js";
-import type { ProtocolPages } from "../../../console/web/shell/protocol-pages.js";
-import { withQuery } from "../../../console/web/shell/requests.js";
-import { DESCRIBE_CLUSTER, lacks } from "../../../console/web/shell/rights.js";
-import { route } from "../../../console/web/shell/route.js";
-import type { MqttMappings } from "../client/public-types.js";
-import { mqttLink } from "./mqtt-link.js";
-import { Mqtt } from "./mqtt-page.js";
+import { Item, PROTOCOL_POLL_MS } from "../../../console/web/shell/navigation.tsx";
+import { usePolled } from "../../../console/web/shell/polled.ts";
+import type { ProtocolPages } from "../../../console/web/shell/protocol-pages.ts";
+import { withQuery } from "../../../console/web/shell/requests.ts";
+import { DESCRIBE_CLUSTER, lacks } from "../../../console/web/shell/rights.ts";
+import { route } from "../../../console/web/shell/route.ts";
+import type { MqttMappings } from "../client/public-types.ts";
+import { mqttLink } from "./mqtt-link.ts";
+import { Mqtt } from "./mqtt-page.tsx";
 
 function MqttItem() {
   const { answer } = usePolled<MqttMappings>("/mqtt/mappings", PROTOCOL_POLL_MS);

@@ -1,19 +1,19 @@
 import { useSignal } from "@preact/signals";
-import { formatBytes } from "../../../console/web/model/format.js";
-import { Preview } from "../../../console/web/pages/preview.js";
-import { Filter } from "../../../console/web/parts/filter.js";
-import { FromNow } from "../../../console/web/parts/from-now.js";
-import { Loaded } from "../../../console/web/parts/state.js";
-import { type Column, Table } from "../../../console/web/parts/table.js";
-import { Text } from "../../../console/web/parts/text.js";
-import { TokenPages } from "../../../console/web/parts/token-pages.js";
-import { usePolled } from "../../../console/web/shell/polled.js";
-import { withQuery } from "../../../console/web/shell/requests.js";
-import { changeQuery, route } from "../../../console/web/shell/route.js";
-import type { MqttRetainedAnswer, ShownMqttMessage } from "./mqtt-answers.js";
-import { POLL_MS } from "./mqtt-details.js";
-import { mqttLink } from "./mqtt-link.js";
-import { HIDDEN_PAYLOAD } from "./mqtt-model.js";
+import { formatBytes } from "../../../console/web/model/format.ts";
+import { Preview } from "../../../console/web/pages/preview.tsx";
+import { Filter } from "../../../console/web/parts/filter.tsx";
+import { FromNow } from "../../../console/web/parts/from-now.tsx";
+import { Loaded } from "../../../console/web/parts/state.tsx";
+import { type Column, Table } from "../../../console/web/parts/table.tsx";
+import { Text } from "../../../console/web/parts/text.tsx";
+import { TokenPages } from "../../../console/web/parts/token-pages.tsx";
+import { usePolled } from "../../../console/web/shell/polled.ts";
+import { withQuery } from "../../../console/web/shell/requests.ts";
+import { changeQuery, route } from "../../../console/web/shell/route.ts";
+import type { MqttRetainedAnswer, ShownMqttMessage } from "./mqtt-answers.ts";
+import { POLL_MS } from "./mqtt-details.tsx";
+import { mqttLink } from "./mqtt-link.ts";
+import { HIDDEN_PAYLOAD } from "./mqtt-model.ts";
 
 const COLUMNS: readonly Column<ShownMqttMessage>[] = [
   { title: "MQTT topic", cell: ({ name }) => <Text>{name}</Text> },

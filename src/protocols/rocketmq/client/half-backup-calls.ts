@@ -1,6 +1,6 @@
-import type { BackupPartition } from "../../../client/backup/backup-calls.js";
-import { type BackupClient, LeaderCalls } from "../../../client/backup/leader-calls.js";
-import { backupService } from "../../../wire/services.js";
+import type { BackupPartition } from "../../../client/backup/backup-calls.ts";
+import { type BackupClient, LeaderCalls } from "../../../client/backup/leader-calls.ts";
+import { backupService } from "../../../wire/services.ts";
 
 /** The calls of backup.proto for half messages. @internal */
 export class HalfBackupCalls {

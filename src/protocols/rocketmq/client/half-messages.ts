@@ -1,7 +1,7 @@
-import type { CallLimits, Calls } from "../../../client/connection/calls.js";
-import type { ClientOptions } from "../../../client/options/connect-options.js";
-import { checkNames } from "../../../client/options/option-checks.js";
-import { transactionService } from "../../../wire/services.js";
+import type { CallLimits, Calls } from "../../../client/connection/calls.ts";
+import type { ClientOptions } from "../../../client/options/connect-options.ts";
+import { checkNames } from "../../../client/options/option-checks.ts";
+import { transactionService } from "../../../wire/services.ts";
 
 /** A transactional message of a RocketMQ producer that is neither committed nor rolled back. No reader sees it. */
 export interface HalfMessage {

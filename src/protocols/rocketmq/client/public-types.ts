@@ -5,4 +5,4 @@ export type {
   HalfMessagePage,
   HalfMessages,
   ListHalfMessagesOptions,
-} from "./half-messages.js";
+} from "./half-messages.ts";

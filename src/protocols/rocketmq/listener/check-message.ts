@@ -1,8 +1,8 @@
-import { queueLimits } from "../../../base/limits.js";
-import { shown } from "../../../base/shown.js";
-import { SYSTEM_PROPERTIES } from "./headers.js";
-import { type Message, MessageType, msOf, type SystemProperties } from "./messages.js";
-import { Code, Refusal } from "./status.js";
+import { queueLimits } from "../../../base/limits.ts";
+import { shown } from "../../../base/shown.ts";
+import { SYSTEM_PROPERTIES } from "./headers.ts";
+import { type Message, MessageType, msOf, type SystemProperties } from "./messages.ts";
+import { Code, Refusal } from "./status.ts";
 
 /** Twice the default limit of RocketMQ. */
 const PROPERTIES_BYTES_MAX = 32_768;

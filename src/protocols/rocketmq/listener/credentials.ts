@@ -3,10 +3,10 @@
  * `x-mq-date-time`.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
-import { QuireError } from "../../../base/errors.js";
-import type { ActiveCall } from "../../../server/listener/grpc/active-call.js";
-import type { SignedCredentials } from "../../../server/security/logins/login.js";
-import type { LoginMessages } from "../../../server/security/logins/login-policy.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { ActiveCall } from "../../../server/listener/grpc/active-call.ts";
+import type { SignedCredentials } from "../../../server/security/logins/login.ts";
+import type { LoginMessages } from "../../../server/security/logins/login-policy.ts";
 
 export const LOGIN_MESSAGES: LoginMessages = {
   credentialsRequired:

@@ -1,9 +1,9 @@
 /** What the handlers of RocketMQ's methods get from the server, and what they give to it. */
 
-import type { Logger, Metrics } from "../../../base/ports.js";
-import type { SessionCall } from "../../../server/security/session-call.js";
-import type { RocketmqRouting } from "../service/rocketmq-routing.js";
-import type { Consumers } from "./consume/consumers.js";
+import type { Logger, Metrics } from "../../../base/ports.ts";
+import type { SessionCall } from "../../../server/security/session-call.ts";
+import type { RocketmqRouting } from "../service/rocketmq-routing.ts";
+import type { Consumers } from "./consume/consumers.ts";
 import type {
   Init,
   Proto,
@@ -11,7 +11,7 @@ import type {
   ReceiveMessageResponse,
   TelemetryCommand,
   UnaryName,
-} from "./messages.js";
+} from "./messages.ts";
 
 export interface RocketmqSettings {
   readonly autoCreateTopics: boolean;

@@ -1,13 +1,13 @@
 /** Translates tag and SQL92 filters to Quire's filters. */
-import { QuireError } from "../../../base/errors.js";
-import { conditionText } from "../../../base/filters/condition-text.js";
-import { checkText, type Filter, type FilterText, refuseText } from "../../../base/filters/filter.js";
-import { type Condition, parseCondition } from "../../../base/filters/parse-condition.js";
-import { filterLimits } from "../../../base/limits.js";
-import { RocketmqHeader } from "./headers.js";
-import { type FilterExpression, FilterType } from "./messages.js";
-import { ALWAYS, oneOf, SelectorParser } from "./selector-parser.js";
-import { Code, Refusal } from "./status.js";
+import { QuireError } from "../../../base/errors.ts";
+import { conditionText } from "../../../base/filters/condition-text.ts";
+import { checkText, type Filter, type FilterText, refuseText } from "../../../base/filters/filter.ts";
+import { type Condition, parseCondition } from "../../../base/filters/parse-condition.ts";
+import { filterLimits } from "../../../base/limits.ts";
+import { RocketmqHeader } from "./headers.ts";
+import { type FilterExpression, FilterType } from "./messages.ts";
+import { ALWAYS, oneOf, SelectorParser } from "./selector-parser.ts";
+import { Code, Refusal } from "./status.ts";
 
 /** Clients send their filter with each receive, so the translations are cached by its text. */
 const CACHED_MAX = 1_000;

@@ -1,10 +1,10 @@
 /** Converts between RocketMQ messages and records. docs/reference/rocketmq.md lists the headers. */
 import { unzipSync } from "node:zlib";
-import { queueLimits } from "../../../base/limits.js";
-import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
-import type { PlainRecord } from "../../../server/routing/plain-record.js";
-import { checkMessage } from "./check-message.js";
-import { RocketmqHeader } from "./headers.js";
+import { queueLimits } from "../../../base/limits.ts";
+import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.ts";
+import type { PlainRecord } from "../../../server/routing/plain-record.ts";
+import { checkMessage } from "./check-message.ts";
+import { RocketmqHeader } from "./headers.ts";
 import {
   DigestType,
   Encoding,
@@ -15,9 +15,9 @@ import {
   protoTimeOf,
   type Resource,
   type SystemProperties,
-} from "./messages.js";
-import { clientNameOf, topicOf } from "./names.js";
-import { recallableJob } from "./recall.js";
+} from "./messages.ts";
+import { clientNameOf, topicOf } from "./names.ts";
+import { recallableJob } from "./recall.ts";
 import {
   addHeader,
   addUserProperties,
@@ -30,8 +30,8 @@ import {
   readHeaders,
   TIME_MS_MAX,
   textOf,
-} from "./record-headers.js";
-import { Code, Refusal } from "./status.js";
+} from "./record-headers.ts";
+import { Code, Refusal } from "./status.ts";
 
 interface Place {
   readonly topic: Resource;

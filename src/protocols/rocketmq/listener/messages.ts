@@ -4,13 +4,13 @@
  */
 
 import type { MethodDescriptor } from "../../../wire/descriptors.js";
-import { deserialize, generatedMethods, type MethodCodecs, typeNamed } from "../../../wire/generated-methods.js";
-import type { Init } from "../../../wire/messages/messages.js";
-import { type BidiMethod, type ServerStreamMethod, service, type UnaryMethod } from "../../../wire/method.js";
+import { deserialize, generatedMethods, type MethodCodecs, typeNamed } from "../../../wire/generated-methods.ts";
+import type { Init } from "../../../wire/messages/messages.ts";
+import { type BidiMethod, type ServerStreamMethod, service, type UnaryMethod } from "../../../wire/method.ts";
 import { services, types } from "./descriptors.js";
-import type { Messages, TelemetryCommand } from "./generated/messages.js";
+import type { Messages, TelemetryCommand } from "./generated/messages.ts";
 
-export * from "./generated/messages.js";
+export * from "./generated/messages.ts";
 export type { Init };
 
 /** Any message of the protocol, by its name. */

@@ -3,12 +3,12 @@
  * becomes `_7C`. A namespace is a prefix, also of dead-letter topics, so that one access rule covers it. Several
  * spellings can name one topic, so permissions apply to the result.
  */
-import { limits } from "../../../base/limits.js";
-import { isTopicName } from "../../../base/names.js";
-import { shown } from "../../../base/shown.js";
-import { COMPANION_SUFFIX, isCompanion } from "../../../base/topics/companion-topic.js";
-import type { Resource } from "./messages.js";
-import { Code, Refusal } from "./status.js";
+import { limits } from "../../../base/limits.ts";
+import { isTopicName } from "../../../base/names.ts";
+import { shown } from "../../../base/shown.ts";
+import { COMPANION_SUFFIX, isCompanion } from "../../../base/topics/companion-topic.ts";
+import type { Resource } from "./messages.ts";
+import { Code, Refusal } from "./status.ts";
 
 type Given = Resource | null | undefined;
 

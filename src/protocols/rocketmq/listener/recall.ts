@@ -4,18 +4,18 @@
  * that still wait. A handle has no topic id, so it also works in a copy. It begins with the partition, or with `held`
  * for a message that waits in the companion of its topic.
  */
-import { crc32 } from "../../../base/algorithms/crc32.js";
-import { QuireError } from "../../../base/errors.js";
-import { queueLimits } from "../../../base/limits.js";
-import { IdMode, type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
-import { shown } from "../../../base/shown.js";
-import { compactionOf } from "../../../base/topics/cleanup.js";
-import { write } from "../../../server/routing/streams/write.js";
-import { recallHeld } from "../service/delays/hold.js";
-import type { UnaryHandler } from "./edge.js";
-import { RocketmqHeader } from "./headers.js";
-import { topicOf } from "./names.js";
-import { Code, Refusal } from "./status.js";
+import { crc32 } from "../../../base/algorithms/crc32.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { queueLimits } from "../../../base/limits.ts";
+import { IdMode, type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.ts";
+import { shown } from "../../../base/shown.ts";
+import { compactionOf } from "../../../base/topics/cleanup.ts";
+import { write } from "../../../server/routing/streams/write.ts";
+import { recallHeld } from "../service/delays/hold.ts";
+import type { UnaryHandler } from "./edge.ts";
+import { RocketmqHeader } from "./headers.ts";
+import { topicOf } from "./names.ts";
+import { Code, Refusal } from "./status.ts";
 
 const HANDLE = /^(\d{1,5}|held):(rocketmq:([1-9]\d{0,14}):[0-9a-f]{1,8}:(.+))$/s;
 /** Covers the retries of a send, and differences between the clocks of brokers. */

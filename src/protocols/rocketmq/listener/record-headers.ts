@@ -1,11 +1,11 @@
 /** Writes and reads the headers of a message, for both of RocketMQ's protocols. */
 import { isUtf8 } from "node:buffer";
 import { hash } from "node:crypto";
-import { isJsonObject } from "../../../base/is-json-object.js";
-import { limits } from "../../../base/limits.js";
-import { DEAD_LETTER_HEADER } from "../../../base/queues/dead-letter-headers.js";
-import type { PlainRecord } from "../../../server/routing/plain-record.js";
-import { RocketmqHeader } from "./headers.js";
+import { isJsonObject } from "../../../base/is-json-object.ts";
+import { limits } from "../../../base/limits.ts";
+import { DEAD_LETTER_HEADER } from "../../../base/queues/dead-letter-headers.ts";
+import type { PlainRecord } from "../../../server/routing/plain-record.ts";
+import { RocketmqHeader } from "./headers.ts";
 
 export type Header = PlainRecord["headers"][number];
 

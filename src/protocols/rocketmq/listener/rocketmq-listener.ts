@@ -1,18 +1,18 @@
 /** Serves the handlers of service.ts on a port. */
 
 import type { handleBidiStreamingCall, handleServerStreamingCall, handleUnaryCall, Metadata } from "@grpc/grpc-js";
-import { QuireError } from "../../../base/errors.js";
-import { KIB, MIB } from "../../../base/limits.js";
-import { metricsOf } from "../../../base/metrics/metrics-of.js";
-import { onAbort } from "../../../base/on-abort.js";
-import type { Counter, Metrics } from "../../../base/ports.js";
-import { GrpcListener, type GrpcListenerParts } from "../../../server/listener/grpc/grpc-listener.js";
-import type { ServerStream } from "../../../server/listener/grpc/server-stream.js";
-import type { Listener } from "../../../server/listener/listener.js";
-import { rocketmqMetrics } from "../model/rocketmq-metrics.js";
-import type { RocketmqRouting } from "../service/rocketmq-routing.js";
-import { createConsumers } from "./consume/consumers.js";
-import { LOGIN_MESSAGES, secretOf } from "./credentials.js";
+import { QuireError } from "../../../base/errors.ts";
+import { KIB, MIB } from "../../../base/limits.ts";
+import { metricsOf } from "../../../base/metrics/metrics-of.ts";
+import { onAbort } from "../../../base/on-abort.ts";
+import type { Counter, Metrics } from "../../../base/ports.ts";
+import { GrpcListener, type GrpcListenerParts } from "../../../server/listener/grpc/grpc-listener.ts";
+import type { ServerStream } from "../../../server/listener/grpc/server-stream.ts";
+import type { Listener } from "../../../server/listener/listener.ts";
+import { rocketmqMetrics } from "../model/rocketmq-metrics.ts";
+import type { RocketmqRouting } from "../service/rocketmq-routing.ts";
+import { createConsumers } from "./consume/consumers.ts";
+import { LOGIN_MESSAGES, secretOf } from "./credentials.ts";
 import type {
   ReceiveHandler,
   RocketmqCall,
@@ -20,7 +20,7 @@ import type {
   RocketmqSettings,
   SendCommand,
   TelemetryHandler,
-} from "./edge.js";
+} from "./edge.ts";
 import {
   type Init,
   type Message,
@@ -29,9 +29,9 @@ import {
   type ReceiveMessageResponse,
   type Status,
   type TelemetryCommand,
-} from "./messages.js";
-import { handlers as allHandlers } from "./service.js";
-import { Code, OK, Refusal, statusOf } from "./status.js";
+} from "./messages.ts";
+import { handlers as allHandlers } from "./service.ts";
+import { Code, OK, Refusal, statusOf } from "./status.ts";
 
 /** The deadlines of calls that have none. The official clients always set one. */
 const UNARY_MS = 30_000;

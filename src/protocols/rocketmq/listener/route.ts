@@ -1,14 +1,14 @@
-import { toQuireError } from "../../../base/errors.js";
-import { metadataBehind, topicNotFound } from "../../../base/refusals.js";
-import type { TopicInfo } from "../../../core/cluster/view.js";
-import { audited } from "../../../server/routing/audited.js";
-import { noteMissingTopic } from "../../../server/routing/note-missing-topic.js";
-import { createTopic } from "../../../server/routing/topics.js";
-import type { SessionCall } from "../../../server/security/session-call.js";
-import type { RocketmqCall, RocketmqEdge, UnaryHandler } from "./edge.js";
-import { type Endpoints, type Init, type MessageQueue, MessageType, Permission, type Resource } from "./messages.js";
-import { topicOf } from "./names.js";
-import { Code, Refusal } from "./status.js";
+import { toQuireError } from "../../../base/errors.ts";
+import { metadataBehind, topicNotFound } from "../../../base/refusals.ts";
+import type { TopicInfo } from "../../../core/cluster/view.ts";
+import { audited } from "../../../server/routing/audited.ts";
+import { noteMissingTopic } from "../../../server/routing/note-missing-topic.ts";
+import { createTopic } from "../../../server/routing/topics.ts";
+import type { SessionCall } from "../../../server/security/session-call.ts";
+import type { RocketmqCall, RocketmqEdge, UnaryHandler } from "./edge.ts";
+import { type Endpoints, type Init, type MessageQueue, MessageType, Permission, type Resource } from "./messages.ts";
+import { topicOf } from "./names.ts";
+import { Code, Refusal } from "./status.ts";
 
 const ROCKETMQ = { title: "RocketMQ", setting: "rocketmq.autoCreateTopics" };
 const ORIGINAL_TYPES = [MessageType.NORMAL, MessageType.FIFO, MessageType.DELAY, MessageType.TRANSACTION];

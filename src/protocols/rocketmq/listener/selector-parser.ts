@@ -1,8 +1,8 @@
-import { conditionTokens, type Token } from "../../../base/filters/condition-tokens.js";
-import type { FilterText } from "../../../base/filters/filter.js";
-import { ANY_TEXT } from "../../../base/filters/like-pattern.js";
-import { type Condition, ConditionParser, type Operator } from "../../../base/filters/parse-condition.js";
-import { RocketmqHeader, SYSTEM_PROPERTIES } from "./headers.js";
+import { conditionTokens, type Token } from "../../../base/filters/condition-tokens.ts";
+import type { FilterText } from "../../../base/filters/filter.ts";
+import { ANY_TEXT } from "../../../base/filters/like-pattern.ts";
+import { type Condition, ConditionParser, type Operator } from "../../../base/filters/parse-condition.ts";
+import { RocketmqHeader, SYSTEM_PROPERTIES } from "./headers.ts";
 
 const SPACE_AND_COMMENTS = /(?:\s|--[^\n\r]*|\/\*.*?\*\/)*/sy;
 const MIRRORED: Readonly<Record<Operator, Operator>> = {

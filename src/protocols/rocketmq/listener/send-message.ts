@@ -1,18 +1,18 @@
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import { sizeLimitsFor } from "../../../server/routing/encode-batch.js";
-import type { PlainRecord } from "../../../server/routing/plain-record.js";
-import { type WrittenPart, write } from "../../../server/routing/streams/write.js";
-import type { SessionCall } from "../../../server/security/session-call.js";
-import { hold } from "../service/delays/hold.js";
-import type { RocketmqRouting } from "../service/rocketmq-routing.js";
-import type { UnaryHandler } from "./edge.js";
-import { recordOf } from "./message-record.js";
-import { type Init, type Message, MessageType, type SendMessageResponse, type SendResultEntry } from "./messages.js";
-import { topicOf } from "./names.js";
-import { recallHandleOf } from "./recall.js";
-import { findTopic } from "./route.js";
-import { Code, OK, Refusal, statusOf } from "./status.js";
-import { sendHalf } from "./transactions.js";
+import { QuireError, toQuireError } from "../../../base/errors.ts";
+import { sizeLimitsFor } from "../../../server/routing/encode-batch.ts";
+import type { PlainRecord } from "../../../server/routing/plain-record.ts";
+import { type WrittenPart, write } from "../../../server/routing/streams/write.ts";
+import type { SessionCall } from "../../../server/security/session-call.ts";
+import { hold } from "../service/delays/hold.ts";
+import type { RocketmqRouting } from "../service/rocketmq-routing.ts";
+import type { UnaryHandler } from "./edge.ts";
+import { recordOf } from "./message-record.ts";
+import { type Init, type Message, MessageType, type SendMessageResponse, type SendResultEntry } from "./messages.ts";
+import { topicOf } from "./names.ts";
+import { recallHandleOf } from "./recall.ts";
+import { findTopic } from "./route.ts";
+import { Code, OK, Refusal, statusOf } from "./status.ts";
+import { sendHalf } from "./transactions.ts";
 
 /** The response has an entry for each message, and must fit into the 4 MiB of gRPC even if all have an error. */
 const MESSAGES_MAX = 4_096;

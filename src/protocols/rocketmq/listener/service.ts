@@ -1,11 +1,11 @@
-import { queryAssignment, receiveMessage } from "./consume/receive.js";
-import { ackMessage, changeInvisibleDuration, forwardToDeadLetters } from "./consume/settle.js";
-import type { RocketmqHandlers } from "./edge.js";
-import { recallMessage } from "./recall.js";
-import { queryRoute } from "./route.js";
-import { sendMessage } from "./send-message.js";
-import { heartbeat, notifyClientTermination, telemetry } from "./telemetry.js";
-import { endTransaction } from "./transactions.js";
+import { queryAssignment, receiveMessage } from "./consume/receive.ts";
+import { ackMessage, changeInvisibleDuration, forwardToDeadLetters } from "./consume/settle.ts";
+import type { RocketmqHandlers } from "./edge.ts";
+import { recallMessage } from "./recall.ts";
+import { queryRoute } from "./route.ts";
+import { sendMessage } from "./send-message.ts";
+import { heartbeat, notifyClientTermination, telemetry } from "./telemetry.ts";
+import { endTransaction } from "./transactions.ts";
 
 /** The handler of each method. The server answers all other methods with NOT_IMPLEMENTED. */
 export const handlers: RocketmqHandlers = {

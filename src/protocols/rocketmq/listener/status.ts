@@ -1,6 +1,6 @@
 /** RocketMQ reports an error as a `Status` in the response, not as a gRPC status. */
-import { type GrpcStatusName, QuireError, type Reason, toQuireError } from "../../../base/errors.js";
-import { Code, type Status } from "./messages.js";
+import { type GrpcStatusName, QuireError, type Reason, toQuireError } from "../../../base/errors.ts";
+import { Code, type Status } from "./messages.ts";
 
 export { Code };
 

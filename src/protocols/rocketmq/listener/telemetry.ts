@@ -1,13 +1,13 @@
 /** Telemetry, the stream on which a client gets its settings and shows that it lives. */
-import { onAbort } from "../../../base/on-abort.js";
-import type { Timer } from "../../../base/ports.js";
-import { stranded } from "../../../base/refusals.js";
-import { consumerSettings } from "./consume/consumer-settings.js";
-import { workerOf } from "./consume/worker-of.js";
-import type { RocketmqEdge, TelemetryHandler, UnaryHandler } from "./edge.js";
-import { type Init, type Proto, protoTimeOf, type Settings } from "./messages.js";
-import { Code, OK, Refusal } from "./status.js";
-import { attachProducer } from "./transactions.js";
+import { onAbort } from "../../../base/on-abort.ts";
+import type { Timer } from "../../../base/ports.ts";
+import { stranded } from "../../../base/refusals.ts";
+import { consumerSettings } from "./consume/consumer-settings.ts";
+import { workerOf } from "./consume/worker-of.ts";
+import type { RocketmqEdge, TelemetryHandler, UnaryHandler } from "./edge.ts";
+import { type Init, type Proto, protoTimeOf, type Settings } from "./messages.ts";
+import { Code, OK, Refusal } from "./status.ts";
+import { attachProducer } from "./transactions.ts";
 
 /** The Java client throws unless a producer's back-off is exponential. */
 const SEND_BACKOFF = {

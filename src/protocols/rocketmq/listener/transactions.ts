@@ -1,20 +1,20 @@
 /** Transactional messages, which wait as half messages until their producer decides. */
-import { QuireError } from "../../../base/errors.js";
-import { shown } from "../../../base/shown.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
-import type { PlainRecord } from "../../../server/routing/plain-record.js";
-import { bytesOfRecords } from "../../../server/security/quotas/bytes-of-records.js";
-import { decideHalfMessage, storeHalfMessage } from "../service/half-messages.js";
-import { type Sender, userOf } from "../service/live-producers.js";
-import { type HalfMessage, halfLimits, partitionOfTransaction } from "../state/half-messages-port.js";
-import { LocalHalfMessages } from "../state/local-half-messages.js";
-import type { RocketmqCall, RocketmqEdge, SendCommand, UnaryHandler } from "./edge.js";
-import { RocketmqHeader } from "./headers.js";
-import { messageOf } from "./message-record.js";
-import { type Message, MessageType, msOf, type Settings, TransactionResolution } from "./messages.js";
-import { topicOf } from "./names.js";
-import { addHeader } from "./record-headers.js";
-import { Code, Refusal } from "./status.js";
+import { QuireError } from "../../../base/errors.ts";
+import { shown } from "../../../base/shown.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
+import type { PlainRecord } from "../../../server/routing/plain-record.ts";
+import { bytesOfRecords } from "../../../server/security/quotas/bytes-of-records.ts";
+import { decideHalfMessage, storeHalfMessage } from "../service/half-messages.ts";
+import { type Sender, userOf } from "../service/live-producers.ts";
+import { type HalfMessage, halfLimits, partitionOfTransaction } from "../state/half-messages-port.ts";
+import { LocalHalfMessages } from "../state/local-half-messages.ts";
+import type { RocketmqCall, RocketmqEdge, SendCommand, UnaryHandler } from "./edge.ts";
+import { RocketmqHeader } from "./headers.ts";
+import { messageOf } from "./message-record.ts";
+import { type Message, MessageType, msOf, type Settings, TransactionResolution } from "./messages.ts";
+import { topicOf } from "./names.ts";
+import { addHeader } from "./record-headers.ts";
+import { Code, Refusal } from "./status.ts";
 
 /**
  * Checks the permission and the quota, stores a half message, and returns its transaction id.

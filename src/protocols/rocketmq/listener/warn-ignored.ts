@@ -1,6 +1,6 @@
 /** Parts of requests that have no effect. Earlier releases accepted them, so they are not refused. */
-import type { Logger } from "../../../base/ports.js";
-import { warnOnce } from "../../../base/warn-once.js";
+import type { Logger } from "../../../base/ports.ts";
+import { warnOnce } from "../../../base/warn-once.ts";
 
 const REMEDIES = {
   "__SHARDINGKEY in a transactional message": "such messages are not ordered; put the key into another property",

@@ -1,5 +1,5 @@
-import { queueLimits } from "../../../base/limits.js";
-import type { Setting } from "../../../base/settings/kinds.js";
+import { queueLimits } from "../../../base/limits.ts";
+import type { Setting } from "../../../base/settings/kinds.ts";
 
 const UNITS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 } as const;
 const LEVELS_MAX = 1_000;

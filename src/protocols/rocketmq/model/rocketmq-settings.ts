@@ -1,15 +1,15 @@
 /** The listeners and the settings of RocketMQ. */
-import { features } from "../../../base/feature-level.js";
-import { formerly } from "../../../base/settings/compatibility.js";
-import { duration, integer, yesOrNo } from "../../../base/settings/kinds.js";
+import { features } from "../../../base/feature-level.ts";
+import { formerly } from "../../../base/settings/compatibility.ts";
+import { duration, integer, yesOrNo } from "../../../base/settings/kinds.ts";
 import {
   type FurtherListener,
   type HasProtocols,
   type ProtocolSettings,
   type SectionOf,
   sectionOf,
-} from "../../../base/settings/protocol-settings.js";
-import { delayLevels } from "./delay-levels.js";
+} from "../../../base/settings/protocol-settings.ts";
+import { delayLevels } from "./delay-levels.ts";
 
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;

@@ -1,10 +1,10 @@
-import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
-import type { NodeId } from "../../../base/ids.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
-import type { HalfMessage } from "../state/half-messages-port.js";
-import { askHalfBroker } from "./half-requests.js";
-import type { Sender } from "./live-producers.js";
-import type { RocketmqRouting } from "./rocketmq-routing.js";
+import { type CallContext, countdown, ownCall } from "../../../base/call-context.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
+import type { HalfMessage } from "../state/half-messages-port.ts";
+import { askHalfBroker } from "./half-requests.ts";
+import type { Sender } from "./live-producers.ts";
+import type { RocketmqRouting } from "./rocketmq-routing.ts";
 
 interface Candidate {
   readonly nodeId: NodeId;

@@ -1,7 +1,7 @@
-import { groupBy } from "../../../base/algorithms/group-by.js";
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import type { BrokerReport } from "../../../core/links/broker-report.js";
-import type { HalfReport } from "../state/half-messages-port.js";
+import { groupBy } from "../../../base/algorithms/group-by.ts";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import type { BrokerReport } from "../../../core/links/broker-report.ts";
+import type { HalfReport } from "../state/half-messages-port.ts";
 
 /** The half messages of a topic, in some or all of its partitions. */
 type HalfMessageCount = Omit<HalfReport, "partition">;

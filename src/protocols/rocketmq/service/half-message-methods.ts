@@ -1,18 +1,18 @@
-import type { Edge } from "../../../api/edge.js";
-import { ADMIN_MS, APPEND_MS, LOOKUP_MS, type MethodRow, unary } from "../../../api/method-row.js";
-import { filtered } from "../../../api/security/needs.js";
-import { READ, writeOf } from "../../../api/security/usage.js";
-import { whole } from "../../../server/listener/grpc/method-rules.js";
-import { onTopic } from "../../../server/routing/needs.js";
-import { backupService, transactionService } from "../../../wire/services.js";
+import type { Edge } from "../../../api/edge.ts";
+import { ADMIN_MS, APPEND_MS, LOOKUP_MS, type MethodRow, unary } from "../../../api/method-row.ts";
+import { filtered } from "../../../api/security/needs.ts";
+import { READ, writeOf } from "../../../api/security/usage.ts";
+import { whole } from "../../../server/listener/grpc/method-rules.ts";
+import { onTopic } from "../../../server/routing/needs.ts";
+import { backupService, transactionService } from "../../../wire/services.ts";
 import {
   countHalfMessages,
   decideHalfMessage,
   exportHalfMessages,
   listHalfMessages,
   restoreHalfMessages,
-} from "./half-message-service.js";
-import type { RocketmqRouting } from "./rocketmq-routing.js";
+} from "./half-message-service.ts";
+import type { RocketmqRouting } from "./rocketmq-routing.ts";
 
 export const halfMessageMethods: readonly MethodRow<Edge & RocketmqRouting>[] = [
   unary(transactionService.CountHalfMessages, {

@@ -1,8 +1,8 @@
-import { metricsOf } from "../../../base/metrics/metrics-of.js";
-import type { Metrics } from "../../../base/ports.js";
-import { rocketmqMetrics } from "../model/rocketmq-metrics.js";
-import type { LocalHalfMessages } from "../state/local-half-messages.js";
-import { countsByTopic } from "./half-message-counts.js";
+import { metricsOf } from "../../../base/metrics/metrics-of.ts";
+import type { Metrics } from "../../../base/ports.ts";
+import { rocketmqMetrics } from "../model/rocketmq-metrics.ts";
+import type { LocalHalfMessages } from "../state/local-half-messages.ts";
+import { countsByTopic } from "./half-message-counts.ts";
 
 /** A topic without half messages has no series. */
 export function addHalfMessageMetrics(brokerMetrics: Metrics, halfMessages: Pick<LocalHalfMessages, "report">): void {

@@ -1,7 +1,7 @@
-import { plural } from "../../../base/text/format.js";
-import type { Findings } from "../../../server/statistics/problems/findings.js";
-import type { Problem } from "../../../server/statistics/problems/problem.js";
-import { countsByTopic, reportedCounts } from "./half-message-counts.js";
+import { plural } from "../../../base/text/format.ts";
+import type { Findings } from "../../../server/statistics/problems/findings.ts";
+import type { Problem } from "../../../server/statistics/problems/problem.ts";
+import { countsByTopic, reportedCounts } from "./half-message-counts.ts";
 
 /**
  * Unlike dead letters, dead half messages stay a problem until they are decided, because they take the room of new

@@ -1,22 +1,22 @@
 /** The RPCs with which operators see, decide, back up and restore half messages. */
 
-import { parsePartition } from "../../../api/backup-service.js";
-import type { Edge } from "../../../api/edge.js";
-import { decodePageToken, encodePageToken } from "../../../api/page-token.js";
-import { integer, integerOr, offsetField, oneOf, refuseField, required, topicName } from "../../../api/validate.js";
-import { type CallContext, maySee } from "../../../base/call-context.js";
-import { features } from "../../../base/feature-level.js";
-import { limits } from "../../../base/limits.js";
-import { requireFeature } from "../../../base/refusals.js";
-import { checkReady } from "../../../server/routing/topics.js";
-import type * as backup from "../../../wire/generated/messages.js";
-import type * as messages from "../../../wire/generated/messages.js";
-import type { Empty, Init } from "../../../wire/messages/messages.js";
-import { halfLimits, partitionOfTransaction } from "../state/half-messages-port.js";
-import { LocalHalfMessages } from "../state/local-half-messages.js";
-import { countsByTopic, reportedCounts } from "./half-message-counts.js";
-import * as half from "./half-messages.js";
-import type { RocketmqRouting } from "./rocketmq-routing.js";
+import { parsePartition } from "../../../api/backup-service.ts";
+import type { Edge } from "../../../api/edge.ts";
+import { decodePageToken, encodePageToken } from "../../../api/page-token.ts";
+import { integer, integerOr, offsetField, oneOf, refuseField, required, topicName } from "../../../api/validate.ts";
+import { type CallContext, maySee } from "../../../base/call-context.ts";
+import { features } from "../../../base/feature-level.ts";
+import { limits } from "../../../base/limits.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import { checkReady } from "../../../server/routing/topics.ts";
+import type * as backup from "../../../wire/generated/messages.ts";
+import type * as messages from "../../../wire/generated/messages.ts";
+import type { Empty, Init } from "../../../wire/messages/messages.ts";
+import { halfLimits, partitionOfTransaction } from "../state/half-messages-port.ts";
+import { LocalHalfMessages } from "../state/local-half-messages.ts";
+import { countsByTopic, reportedCounts } from "./half-message-counts.ts";
+import * as half from "./half-messages.ts";
+import type { RocketmqRouting } from "./rocketmq-routing.ts";
 
 const PAGE_SIZE_DEFAULT = 100;
 

@@ -4,16 +4,16 @@
  */
 
 import { createHash } from "node:crypto";
-import type { CallContext } from "../../../base/call-context.js";
-import { QuireError } from "../../../base/errors.js";
-import { features } from "../../../base/feature-level.js";
-import { checkTopicName } from "../../../base/names.js";
-import { requireFeature, topicNotFound } from "../../../base/refusals.js";
-import { compactionOf } from "../../../base/topics/cleanup.js";
-import type { TopicInfo } from "../../../core/cluster/view.js";
-import { checkRecords, encodeBatch, invalidField, sizeLimitsFor } from "../../../server/routing/encode-batch.js";
-import type { PlainRecord } from "../../../server/routing/plain-record.js";
-import { checkReady } from "../../../server/routing/topics.js";
+import type { CallContext } from "../../../base/call-context.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { features } from "../../../base/feature-level.ts";
+import { checkTopicName } from "../../../base/names.ts";
+import { requireFeature, topicNotFound } from "../../../base/refusals.ts";
+import { compactionOf } from "../../../base/topics/cleanup.ts";
+import type { TopicInfo } from "../../../core/cluster/view.ts";
+import { checkRecords, encodeBatch, invalidField, sizeLimitsFor } from "../../../server/routing/encode-batch.ts";
+import type { PlainRecord } from "../../../server/routing/plain-record.ts";
+import { checkReady } from "../../../server/routing/topics.ts";
 import {
   type HalfDecision,
   type HalfMessage,
@@ -21,10 +21,10 @@ import {
   halfLimits,
   type ListedHalfMessage,
   partitionOfTransaction,
-} from "../state/half-messages-port.js";
-import { askHalfLeader } from "./half-requests.js";
-import { userOf } from "./live-producers.js";
-import type { RocketmqRouting } from "./rocketmq-routing.js";
+} from "../state/half-messages-port.ts";
+import { askHalfLeader } from "./half-requests.ts";
+import { userOf } from "./live-producers.ts";
+import type { RocketmqRouting } from "./rocketmq-routing.ts";
 
 export interface NewHalfMessage
   extends Pick<HalfMessage, "messageId" | "clientId" | "producerGroup" | "sentTo" | "checksMax" | "checkIntervalMs"> {

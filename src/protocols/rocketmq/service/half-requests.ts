@@ -1,24 +1,24 @@
 /** The requests about half messages that brokers send each other, as JSON. All can be repeated. */
 
-import type { Permission } from "../../../base/access/access.js";
-import { unreachable } from "../../../base/assert.js";
-import type { CallContext } from "../../../base/call-context.js";
-import { toQuireError } from "../../../base/errors.js";
-import { features } from "../../../base/feature-level.js";
-import type { NodeId } from "../../../base/ids.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
-import { brokersOnly, onTopic } from "../../../server/routing/needs.js";
-import type { Ask } from "../../../server/routing/peers/peer-call.js";
+import type { Permission } from "../../../base/access/access.ts";
+import { unreachable } from "../../../base/assert.ts";
+import type { CallContext } from "../../../base/call-context.ts";
+import { toQuireError } from "../../../base/errors.ts";
+import { features } from "../../../base/feature-level.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
+import { brokersOnly, onTopic } from "../../../server/routing/needs.ts";
+import type { Ask } from "../../../server/routing/peers/peer-call.ts";
 import type {
   HalfDecision,
   HalfMessage,
   HalfOutcome,
   HalfSelection,
   ListedHalfMessage,
-} from "../state/half-messages-port.js";
-import { LocalHalfMessages } from "../state/local-half-messages.js";
-import type { Sender } from "./live-producers.js";
-import type { RocketmqRouting } from "./rocketmq-routing.js";
+} from "../state/half-messages-port.ts";
+import { LocalHalfMessages } from "../state/local-half-messages.ts";
+import type { Sender } from "./live-producers.ts";
+import type { RocketmqRouting } from "./rocketmq-routing.ts";
 
 interface HalfRequests {
   /** For the leader of the partition. Returns the outcome of a repeated message, which release 0.3.0 does not. */

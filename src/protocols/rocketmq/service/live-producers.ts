@@ -1,6 +1,6 @@
-import type { CallContext } from "../../../base/call-context.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
-import { belongsTo, type HalfMessage } from "../state/half-messages-port.js";
+import type { CallContext } from "../../../base/call-context.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
+import { belongsTo, type HalfMessage } from "../state/half-messages-port.ts";
 
 export type Sender = Pick<HalfMessage, "user" | "clientId" | "producerGroup">;
 

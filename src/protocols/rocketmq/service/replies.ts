@@ -2,13 +2,13 @@
  * Request and reply. A request is a normal message. Its reply is not stored, but goes to the connection on which the
  * request has arrived, which may be at any broker.
  */
-import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
-import { QuireError, toRefusal } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import type { NodeId } from "../../../base/ids.js";
-import { brokersOnly } from "../../../server/routing/needs.js";
-import type { AskBroker } from "../../../server/routing/peers/peer-call.js";
-import type { Routing } from "../../../server/routing/routing.js";
+import { type CallContext, countdown, ownCall } from "../../../base/call-context.ts";
+import { QuireError, toRefusal } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { brokersOnly } from "../../../server/routing/needs.ts";
+import type { AskBroker } from "../../../server/routing/peers/peer-call.ts";
+import type { Routing } from "../../../server/routing/routing.ts";
 
 export interface Reply {
   readonly fields: Readonly<Record<string, string | number>>;

@@ -1,7 +1,7 @@
 /** Shows the queue groups of gRPC consumers as RocketMQ groups, and retry and dead-letter topics under their group. */
-import { type DisplayName, displayName } from "../../../base/topics/display-name.js";
-import type { QueueGroupInfo, QueuesView } from "../../../core/cluster/queue-info.js";
-import type { ProtocolNames } from "../../../server/statistics/display-names.js";
+import { type DisplayName, displayName } from "../../../base/topics/display-name.ts";
+import type { QueueGroupInfo, QueuesView } from "../../../core/cluster/queue-info.ts";
+import type { ProtocolNames } from "../../../server/statistics/display-names.ts";
 
 /**
  * Names the group of a Remoting topic in `kafkaConfigs`, the only free text of a topic that backups, mirrors and

@@ -1,10 +1,10 @@
-import type { Routing } from "../../../server/routing/routing.js";
-import type { Companions } from "./delays/companions.js";
-import type { GroupCalls } from "./groups/group-calls.js";
-import type { RemotingTopics } from "./groups/remoting-topics.js";
-import type { HalfCalls } from "./half-requests.js";
-import type { LiveProducers } from "./live-producers.js";
-import type { Replies } from "./replies.js";
+import type { Routing } from "../../../server/routing/routing.ts";
+import type { Companions } from "./delays/companions.ts";
+import type { GroupCalls } from "./groups/group-calls.ts";
+import type { RemotingTopics } from "./groups/remoting-topics.ts";
+import type { HalfCalls } from "./half-requests.ts";
+import type { LiveProducers } from "./live-producers.ts";
+import type { Replies } from "./replies.ts";
 
 /** `Routing` with the parts that only RocketMQ uses. */
 export interface RocketmqRouting extends Routing {

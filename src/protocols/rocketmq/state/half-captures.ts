@@ -1,15 +1,15 @@
 /** The pages in which backups keep half messages: a JSON list of `HalfMessage`. Later releases must still read them. */
 
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import { QuireError } from "../../../base/errors.js";
-import { isJsonObject } from "../../../base/is-json-object.js";
-import { KIB } from "../../../base/limits.js";
-import type { RecordCodec } from "../../../core/broker/formats/record-codec.js";
-import type { Deadlines, Expiring, Slot } from "../../../core/broker/partition/deadlines.js";
-import { findState } from "../../../core/broker/partition/partition-state.js";
-import type { Replica } from "../../../core/replica/replica-ports.js";
-import { type HalfMessage, halfLimits, partitionOfTransaction } from "./half-messages-port.js";
-import { bytesOf, HalfState } from "./half-state.js";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { isJsonObject } from "../../../base/is-json-object.ts";
+import { KIB } from "../../../base/limits.ts";
+import type { RecordCodec } from "../../../core/broker/formats/record-codec.ts";
+import type { Deadlines, Expiring, Slot } from "../../../core/broker/partition/deadlines.ts";
+import { findState } from "../../../core/broker/partition/partition-state.ts";
+import type { Replica } from "../../../core/replica/replica-ports.ts";
+import { type HalfMessage, halfLimits, partitionOfTransaction } from "./half-messages-port.ts";
+import { bytesOf, HalfState } from "./half-state.ts";
 
 export interface HalfCapturePage {
   readonly page: Buffer;

@@ -1,16 +1,16 @@
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import { QuireError } from "../../../base/errors.js";
-import { metricsOf } from "../../../base/metrics/metrics-of.js";
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import { plainHeader } from "../../../base/records/record-batch.js";
-import { encodeHalfIndex } from "../../../core/broker/formats/half-index.js";
-import { encodeSteps } from "../../../core/broker/formats/steps-codec.js";
-import type { LeaderServices } from "../../../core/broker/leader-services.js";
-import { confirm } from "../../../core/broker/partition/confirm-read.js";
-import type { PartitionState } from "../../../core/broker/partition/partition-state.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
-import type { Leadership, Proposal, Replica } from "../../../core/replica/replica-ports.js";
-import { rocketmqMetrics } from "../model/rocketmq-metrics.js";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { metricsOf } from "../../../base/metrics/metrics-of.ts";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import { plainHeader } from "../../../base/records/record-batch.ts";
+import { encodeHalfIndex } from "../../../core/broker/formats/half-index.ts";
+import { encodeSteps } from "../../../core/broker/formats/steps-codec.ts";
+import type { LeaderServices } from "../../../core/broker/leader-services.ts";
+import { confirm } from "../../../core/broker/partition/confirm-read.ts";
+import type { PartitionState } from "../../../core/broker/partition/partition-state.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
+import type { Leadership, Proposal, Replica } from "../../../core/replica/replica-ports.ts";
+import { rocketmqMetrics } from "../model/rocketmq-metrics.ts";
 import {
   type AskProducers,
   belongsTo,
@@ -18,8 +18,8 @@ import {
   type HalfMessage,
   type HalfOutcome,
   halfLimits,
-} from "./half-messages-port.js";
-import { bytesOf, HalfState, type HalfStep } from "./half-state.js";
+} from "./half-messages-port.ts";
+import { bytesOf, HalfState, type HalfStep } from "./half-state.ts";
 
 /** What the leaders of one broker share. */
 interface LeadingBroker {

@@ -1,7 +1,7 @@
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import { commitsHalfMessage } from "../../../core/broker/formats/half-index.js";
-import type { PartitionModule } from "../../../core/broker/partition/partition-module.js";
-import { HalfState } from "./half-state.js";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import { commitsHalfMessage } from "../../../core/broker/formats/half-index.ts";
+import type { PartitionModule } from "../../../core/broker/partition/partition-module.ts";
+import { HalfState } from "./half-state.ts";
 
 /** `LocalHalfMessages` manages the partitions that this broker leads, because they share a limit. */
 export const rocketmqHalfMessagesModule: PartitionModule = {

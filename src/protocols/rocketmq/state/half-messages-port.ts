@@ -1,6 +1,6 @@
 /** The types and limits of half messages. They travel between brokers, and into logs and backups, as JSON. */
-import { KIB, limits, MIB } from "../../../base/limits.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
+import { KIB, limits, MIB } from "../../../base/limits.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
 
 export const halfLimits = {
   /** In Base64, such a record still fits into a request. */

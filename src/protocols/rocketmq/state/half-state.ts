@@ -1,9 +1,9 @@
-import type { Frame } from "../../../base/records/frame.js";
-import { corruptEntry } from "../../../core/broker/formats/corrupt-entry.js";
-import { decodeHalfIndex } from "../../../core/broker/formats/half-index.js";
-import { decodeSteps } from "../../../core/broker/formats/steps-codec.js";
-import type { ModuleState } from "../../../core/broker/partition/partition-module.js";
-import type { HalfMessage, HalfOutcome } from "./half-messages-port.js";
+import type { Frame } from "../../../base/records/frame.ts";
+import { corruptEntry } from "../../../core/broker/formats/corrupt-entry.ts";
+import { decodeHalfIndex } from "../../../core/broker/formats/half-index.ts";
+import { decodeSteps } from "../../../core/broker/formats/steps-codec.ts";
+import type { ModuleState } from "../../../core/broker/partition/partition-module.ts";
+import type { HalfMessage, HalfOutcome } from "./half-messages-port.ts";
 
 /** A commit is no step, but the batch with the record. */
 export type HalfStep =

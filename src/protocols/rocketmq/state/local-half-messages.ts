@@ -1,21 +1,21 @@
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import { QuireError } from "../../../base/errors.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
-import { onAbort } from "../../../base/on-abort.js";
-import type { Timer } from "../../../base/ports.js";
-import { runSliced, type Sliced, scan } from "../../../base/scheduler/sliced.js";
-import { copiedPartition } from "../../../core/broker/copies/copied-partition.js";
-import type { CopyTarget } from "../../../core/broker/copies/copies-port.js";
-import { CopyState } from "../../../core/broker/copies/state/copy-state.js";
-import type { DecodedRecord } from "../../../core/broker/formats/record-codec.js";
-import type { LeaderServices } from "../../../core/broker/leader-services.js";
-import { confirm } from "../../../core/broker/partition/confirm-read.js";
-import type { LeaderPart } from "../../../core/broker/partition/leader-parts.js";
-import { findState } from "../../../core/broker/partition/partition-state.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
-import type { Replica } from "../../../core/replica/replica-ports.js";
-import { decodeHalfPage, type HalfCapturePage, HalfCaptures } from "./half-captures.js";
-import { HalfLeader, halfLimitReached } from "./half-leader.js";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import { onAbort } from "../../../base/on-abort.ts";
+import type { Timer } from "../../../base/ports.ts";
+import { runSliced, type Sliced, scan } from "../../../base/scheduler/sliced.ts";
+import { copiedPartition } from "../../../core/broker/copies/copied-partition.ts";
+import type { CopyTarget } from "../../../core/broker/copies/copies-port.ts";
+import { CopyState } from "../../../core/broker/copies/state/copy-state.ts";
+import type { DecodedRecord } from "../../../core/broker/formats/record-codec.ts";
+import type { LeaderServices } from "../../../core/broker/leader-services.ts";
+import { confirm } from "../../../core/broker/partition/confirm-read.ts";
+import type { LeaderPart } from "../../../core/broker/partition/leader-parts.ts";
+import { findState } from "../../../core/broker/partition/partition-state.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
+import type { Replica } from "../../../core/replica/replica-ports.ts";
+import { decodeHalfPage, type HalfCapturePage, HalfCaptures } from "./half-captures.ts";
+import { HalfLeader, halfLimitReached } from "./half-leader.ts";
 import {
   type AskProducers,
   type HalfMessage,
@@ -23,8 +23,8 @@ import {
   type HalfSelection,
   halfLimits,
   type ListedHalfMessage,
-} from "./half-messages-port.js";
-import { HalfState } from "./half-state.js";
+} from "./half-messages-port.ts";
+import { HalfState } from "./half-state.ts";
 
 const TICK_MS = 1_000;
 

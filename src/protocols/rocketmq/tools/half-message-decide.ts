@@ -1,9 +1,9 @@
-import { command } from "../../../cli/command-line/command.js";
-import { connectionOptions, withQuire } from "../../../cli/options/connection.js";
-import { jsonOption, yesOption } from "../../../cli/options/shared-options.js";
-import { jsonText, plural, print } from "../../../cli/output/print.js";
-import { isConfirmed } from "../../../cli/output/prompt.js";
-import { HALF_DECISIONS } from "../web/rocketmq-answers.js";
+import { command } from "../../../cli/command-line/command.ts";
+import { connectionOptions, withQuire } from "../../../cli/options/connection.ts";
+import { jsonOption, yesOption } from "../../../cli/options/shared-options.ts";
+import { jsonText, plural, print } from "../../../cli/output/print.ts";
+import { isConfirmed } from "../../../cli/output/prompt.ts";
+import { HALF_DECISIONS } from "../web/rocketmq-answers.ts";
 
 const decideCommand = (verb: keyof typeof HALF_DECISIONS, summary: string) =>
   command({

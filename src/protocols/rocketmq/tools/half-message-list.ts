@@ -1,15 +1,15 @@
-import { QuireError } from "../../../base/errors.js";
-import { fitText, printable } from "../../../base/text/fit-text.js";
-import { formatBytes, formatCount, formatDuration } from "../../../base/text/format.js";
-import { formatTime } from "../../../cli/access/access-output.js";
-import { command } from "../../../cli/command-line/command.js";
-import { showReport, watchOption } from "../../../cli/live/show-report.js";
-import { connectionOptions } from "../../../cli/options/connection.js";
-import { jsonOption } from "../../../cli/options/shared-options.js";
-import { table } from "../../../cli/output/print.js";
-import type { HalfMessage, HalfMessageCounts, Quire } from "../../../client/index.js";
-import { unreportedText } from "../../../console/web/model/transactions.js";
-import { type ShownHalfMessage, shownHalfMessage } from "../web/rocketmq-answers.js";
+import { QuireError } from "../../../base/errors.ts";
+import { fitText, printable } from "../../../base/text/fit-text.ts";
+import { formatBytes, formatCount, formatDuration } from "../../../base/text/format.ts";
+import { formatTime } from "../../../cli/access/access-output.ts";
+import { command } from "../../../cli/command-line/command.ts";
+import { showReport, watchOption } from "../../../cli/live/show-report.ts";
+import { connectionOptions } from "../../../cli/options/connection.ts";
+import { jsonOption } from "../../../cli/options/shared-options.ts";
+import { table } from "../../../cli/output/print.ts";
+import type { HalfMessage, HalfMessageCounts, Quire } from "../../../client/index.ts";
+import { unreportedText } from "../../../console/web/model/transactions.ts";
+import { type ShownHalfMessage, shownHalfMessage } from "../web/rocketmq-answers.ts";
 
 const PAGE_SIZE = 500;
 const LISTED_MAX = 10_000;

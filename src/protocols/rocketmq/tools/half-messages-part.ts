@@ -1,13 +1,13 @@
 /** Saves and restores half messages. The engine's capture of a partition's end also makes its leader keep them. */
-import { features } from "../../../base/feature-level.js";
-import { namedThings } from "../../../base/text/named-things.js";
-import type { BackupPart, CapturedPart, PartRun, RestoreTarget } from "../../../tools/backup/backup-part.js";
-import { type CapturedTopic, placesOf } from "../../../tools/backup/capture.js";
-import { forEachLimited } from "../../../tools/backup/for-each-limited.js";
-import { chainName, halfFilesOf, halfKey, type SavedFile, type TopicBackup } from "../../../tools/backup/manifest.js";
-import type { PlannedTopic } from "../../../tools/backup/restore-plan.js";
-import { saveFile } from "../../../tools/backup/save-file.js";
-import { HalfBackupCalls } from "../client/half-backup-calls.js";
+import { features } from "../../../base/feature-level.ts";
+import { namedThings } from "../../../base/text/named-things.ts";
+import type { BackupPart, CapturedPart, PartRun, RestoreTarget } from "../../../tools/backup/backup-part.ts";
+import { type CapturedTopic, placesOf } from "../../../tools/backup/capture.ts";
+import { forEachLimited } from "../../../tools/backup/for-each-limited.ts";
+import { chainName, halfFilesOf, halfKey, type SavedFile, type TopicBackup } from "../../../tools/backup/manifest.ts";
+import type { PlannedTopic } from "../../../tools/backup/restore-plan.ts";
+import { saveFile } from "../../../tools/backup/save-file.ts";
+import { HalfBackupCalls } from "../client/half-backup-calls.ts";
 
 const PARTITIONS_AT_ONCE = 8;
 const TOPICS_AT_ONCE = 4;

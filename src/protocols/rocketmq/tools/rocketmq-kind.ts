@@ -1,8 +1,8 @@
-import { features, supports } from "../../../base/feature-level.js";
-import { namedThings } from "../../../base/text/named-things.js";
-import type { Quire } from "../../../client/index.js";
-import type { StateKind } from "../../../tools/state-kinds/state-kind.js";
-import { halfMessagesPart } from "./half-messages-part.js";
+import { features, supports } from "../../../base/feature-level.ts";
+import { namedThings } from "../../../base/text/named-things.ts";
+import type { Quire } from "../../../client/index.ts";
+import type { StateKind } from "../../../tools/state-kinds/state-kind.ts";
+import { halfMessagesPart } from "./half-messages-part.ts";
 
 export const rocketmqKind: StateKind = {
   name: "half messages",

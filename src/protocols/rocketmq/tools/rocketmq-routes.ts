@@ -1,5 +1,5 @@
-import { changeRoute, type Route, readRoute } from "../../../console/api/routes.js";
-import { type HalfMessagesAnswer, shownHalfMessage } from "../web/rocketmq-answers.js";
+import { changeRoute, type Route, readRoute } from "../../../console/api/routes.ts";
+import { type HalfMessagesAnswer, shownHalfMessage } from "../web/rocketmq-answers.ts";
 
 /** The requests that list and decide half messages. */
 export const rocketmqRoutes: readonly Route[] = [

@@ -1,21 +1,21 @@
 import { useSignal } from "@preact/signals";
-import type { HalfMessageCounts } from "../../../client/index.js";
-import { formatBytes, formatCount, formatDuration } from "../../../console/web/model/format.js";
-import { unreportedText } from "../../../console/web/model/transactions.js";
-import { Choice } from "../../../console/web/parts/choice.js";
-import { confirmChange } from "../../../console/web/parts/confirm.js";
-import { FromNow } from "../../../console/web/parts/from-now.js";
-import { Page } from "../../../console/web/parts/page.js";
-import { Loaded } from "../../../console/web/parts/state.js";
-import { type Column, Table } from "../../../console/web/parts/table.js";
-import { toast } from "../../../console/web/parts/toast.js";
-import { TokenPages } from "../../../console/web/parts/token-pages.js";
-import { usePolled } from "../../../console/web/shell/polled.js";
-import { pathOf, post, withQuery } from "../../../console/web/shell/requests.js";
-import { mayChange, onTopic } from "../../../console/web/shell/rights.js";
-import { changeQuery, links, route } from "../../../console/web/shell/route.js";
-import type { HalfMessagesAnswer } from "./rocketmq-answers.js";
-import { HALF_DECISIONS, type ShownHalfMessage } from "./rocketmq-answers.js";
+import type { HalfMessageCounts } from "../../../client/index.ts";
+import { formatBytes, formatCount, formatDuration } from "../../../console/web/model/format.ts";
+import { unreportedText } from "../../../console/web/model/transactions.ts";
+import { Choice } from "../../../console/web/parts/choice.tsx";
+import { confirmChange } from "../../../console/web/parts/confirm.tsx";
+import { FromNow } from "../../../console/web/parts/from-now.tsx";
+import { Page } from "../../../console/web/parts/page.tsx";
+import { Loaded } from "../../../console/web/parts/state.tsx";
+import { type Column, Table } from "../../../console/web/parts/table.tsx";
+import { toast } from "../../../console/web/parts/toast.tsx";
+import { TokenPages } from "../../../console/web/parts/token-pages.tsx";
+import { usePolled } from "../../../console/web/shell/polled.ts";
+import { pathOf, post, withQuery } from "../../../console/web/shell/requests.ts";
+import { mayChange, onTopic } from "../../../console/web/shell/rights.ts";
+import { changeQuery, links, route } from "../../../console/web/shell/route.ts";
+import type { HalfMessagesAnswer } from "./rocketmq-answers.ts";
+import { HALF_DECISIONS, type ShownHalfMessage } from "./rocketmq-answers.ts";
 
 export const halfMessagesLink = (topic: string): string => pathOf("topics", topic, "half-messages");
 

@@ -7,7 +7,7 @@
  * | `GET /topics/:topic/half-messages?state&after` | `HalfMessagesAnswer` |
  * | `POST /topics/:topic/half-messages/:transaction/commit`, `…/discard` | `{}` |
  */
-import type { HalfMessage } from "../client/public-types.js";
+import type { HalfMessage } from "../client/public-types.ts";
 
 export interface HalfMessagesAnswer {
   /** `preview` is decoded as UTF-8. */

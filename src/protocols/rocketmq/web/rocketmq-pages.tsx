@@ -1,7 +1,7 @@
-import type { ProtocolPages } from "../../../console/web/shell/protocol-pages.js";
-import { withQuery } from "../../../console/web/shell/requests.js";
-import { onTopic } from "../../../console/web/shell/rights.js";
-import { HalfMessages, HalfMessageTopics, halfMessagesLink } from "./half-messages.js";
+import type { ProtocolPages } from "../../../console/web/shell/protocol-pages.ts";
+import { withQuery } from "../../../console/web/shell/requests.ts";
+import { onTopic } from "../../../console/web/shell/rights.ts";
+import { HalfMessages, HalfMessageTopics, halfMessagesLink } from "./half-messages.tsx";
 
 export const rocketmqPages: ProtocolPages = {
   view([view, topic, part]) {

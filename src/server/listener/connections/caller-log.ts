@@ -1,9 +1,9 @@
-import type { ConnectionSubscription } from "../../../base/connections/connection-description.js";
-import type { SubscriptionLog } from "../../../base/connections/subscription-log.js";
-import type { ScopedName } from "../../../base/queues/served-queue.js";
-import type { ReaderLog, ReaderOptions } from "../../../base/traffic/traffic-log.js";
-import type { PartyLog } from "../../routing/traffic/party-log.js";
-import type { SubscriptionTable } from "./subscription-table.js";
+import type { ConnectionSubscription } from "../../../base/connections/connection-description.ts";
+import type { SubscriptionLog } from "../../../base/connections/subscription-log.ts";
+import type { ScopedName } from "../../../base/queues/served-queue.ts";
+import type { ReaderLog, ReaderOptions } from "../../../base/traffic/traffic-log.ts";
+import type { PartyLog } from "../../routing/traffic/party-log.ts";
+import type { SubscriptionTable } from "./subscription-table.ts";
 
 export interface LoggedConnection {
   readonly subscriptions: SubscriptionTable;

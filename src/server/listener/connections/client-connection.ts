@@ -1,15 +1,15 @@
-import type { CredentialKind } from "../../../base/access/access.js";
-import { hostOf } from "../../../base/address.js";
-import type { Caller } from "../../../base/call-context.js";
-import type { ConnectionDescription, ConnectionRates } from "../../../base/connections/connection-description.js";
-import type { QuireError } from "../../../base/errors.js";
-import { connectionLimits } from "../../../base/limits.js";
-import type { Clock } from "../../../base/ports.js";
-import { ANONYMOUS, type ClientLane } from "../../../base/scheduler/scheduler.js";
-import { PartyLog } from "../../routing/traffic/party-log.js";
-import type { TrafficBook } from "../../routing/traffic/traffic-book.js";
-import { CallerLog } from "./caller-log.js";
-import { SubscriptionTable } from "./subscription-table.js";
+import type { CredentialKind } from "../../../base/access/access.ts";
+import { hostOf } from "../../../base/address.ts";
+import type { Caller } from "../../../base/call-context.ts";
+import type { ConnectionDescription, ConnectionRates } from "../../../base/connections/connection-description.ts";
+import type { QuireError } from "../../../base/errors.ts";
+import { connectionLimits } from "../../../base/limits.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { ANONYMOUS, type ClientLane } from "../../../base/scheduler/scheduler.ts";
+import { PartyLog } from "../../routing/traffic/party-log.ts";
+import type { TrafficBook } from "../../routing/traffic/traffic-book.ts";
+import { CallerLog } from "./caller-log.ts";
+import { SubscriptionTable } from "./subscription-table.ts";
 
 /** What a server knows about a connection when it accepts it. */
 export interface AcceptedConnection {

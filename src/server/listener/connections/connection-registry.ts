@@ -2,22 +2,22 @@ import {
   type ConnectionDescription,
   type ConnectionSelection,
   subscriptionContains,
-} from "../../../base/connections/connection-description.js";
-import { connectionNotFound, formatConnectionId, parseConnectionId } from "../../../base/connections/connection-id.js";
+} from "../../../base/connections/connection-description.ts";
+import { connectionNotFound, formatConnectionId, parseConnectionId } from "../../../base/connections/connection-id.ts";
 import {
   type ConnectionPlace,
   type ConnectionQuery,
   comparePlaces,
   rankOf,
   type SelectedConnections,
-} from "../../../base/connections/connection-query.js";
-import { QuireError } from "../../../base/errors.js";
-import { connectionLimits } from "../../../base/limits.js";
-import type { Clock, Random, Timer } from "../../../base/ports.js";
-import type { Lane, Scheduler } from "../../../base/scheduler/scheduler.js";
-import type { LocalConnections } from "../../routing/connections.js";
-import { TrafficBook } from "../../routing/traffic/traffic-book.js";
-import { type AcceptedConnection, ClientConnection, type ConnectionHost } from "./client-connection.js";
+} from "../../../base/connections/connection-query.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { connectionLimits } from "../../../base/limits.ts";
+import type { Clock, Random, Timer } from "../../../base/ports.ts";
+import type { Lane, Scheduler } from "../../../base/scheduler/scheduler.ts";
+import type { LocalConnections } from "../../routing/connections.ts";
+import { TrafficBook } from "../../routing/traffic/traffic-book.ts";
+import { type AcceptedConnection, ClientConnection, type ConnectionHost } from "./client-connection.ts";
 
 export interface ConnectionRegistryOptions {
   readonly nodeId: number;

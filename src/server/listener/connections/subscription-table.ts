@@ -1,6 +1,6 @@
-import type { ConnectionSubscription } from "../../../base/connections/connection-description.js";
-import type { SubscriptionLog } from "../../../base/connections/subscription-log.js";
-import { connectionLimits } from "../../../base/limits.js";
+import type { ConnectionSubscription } from "../../../base/connections/connection-description.ts";
+import type { SubscriptionLog } from "../../../base/connections/subscription-log.ts";
+import { connectionLimits } from "../../../base/limits.ts";
 
 interface Use {
   /** The number of streams that hold the subscription. */

@@ -1,16 +1,16 @@
 import { setMaxListeners } from "node:events";
 import type { Metadata } from "@grpc/grpc-js";
-import type { CallContext } from "../../../base/call-context.js";
-import { CallSignal } from "../../../base/call-signal.js";
-import { QuireError } from "../../../base/errors.js";
-import { connectionOf } from "../../../wire/server/call-connection.js";
-import type { ConnectionSecurity } from "../../../wire/tls/connection-security.js";
-import type { ArrivingCall } from "../../../wire/transport.js";
-import { FULL_ACCESS } from "../../security/authorizer.js";
-import { NO_QUOTA } from "../../security/quotas/call-quota.js";
-import type { SessionCall } from "../../security/session-call.js";
-import type { ClientConnection } from "../connections/client-connection.js";
-import type { StreamQuota } from "./stream-quota.js";
+import type { CallContext } from "../../../base/call-context.ts";
+import { CallSignal } from "../../../base/call-signal.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { connectionOf } from "../../../wire/server/call-connection.ts";
+import type { ConnectionSecurity } from "../../../wire/tls/connection-security.ts";
+import type { ArrivingCall } from "../../../wire/transport.ts";
+import { FULL_ACCESS } from "../../security/authorizer.ts";
+import { NO_QUOTA } from "../../security/quotas/call-quota.ts";
+import type { SessionCall } from "../../security/session-call.ts";
+import type { ClientConnection } from "../connections/client-connection.ts";
+import type { StreamQuota } from "./stream-quota.ts";
 
 /**
  * A function that runs for every call, unary or stream, before the handler of the call. It may throw a `QuireError` to

@@ -1,6 +1,6 @@
-import { InvariantError } from "../../../base/assert.js";
-import { type QuireError, toQuireError } from "../../../base/errors.js";
-import type { Clock, Logger } from "../../../base/ports.js";
+import { InvariantError } from "../../../base/assert.ts";
+import { type QuireError, toQuireError } from "../../../base/errors.ts";
+import type { Clock, Logger } from "../../../base/ports.ts";
 
 export interface CallEdge {
   readonly clock: Clock;

@@ -1,6 +1,6 @@
-import { type Audit, changeEvent } from "../../security/audit.js";
-import type { CallStep } from "./active-call.js";
-import { callRuleOf, type MethodRules } from "./method-rules.js";
+import { type Audit, changeEvent } from "../../security/audit.ts";
+import type { CallStep } from "./active-call.ts";
+import { callRuleOf, type MethodRules } from "./method-rules.ts";
 
 /**
  * Records each administrative change with its outcome, on the broker that the client has called. A call that is refused

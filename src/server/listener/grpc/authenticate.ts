@@ -1,14 +1,14 @@
-import { QuireError } from "../../../base/errors.js";
-import { KIB, MIB } from "../../../base/limits.js";
-import type { ArrivingCall } from "../../../wire/transport.js";
-import { callerOf, type Login, type LoginConnection } from "../../security/logins/login.js";
-import { credentialsToCheck, type LoginMessages, type LoginPolicy } from "../../security/logins/login-policy.js";
-import type { Logins } from "../../security/logins/logins.js";
-import { ActiveCall, type CallStep } from "./active-call.js";
-import { LOGIN_MESSAGES, secretOf } from "./call-credentials.js";
-import { clientIdOf } from "./client-id.js";
-import { isLasting, type MethodRules } from "./method-rules.js";
-import { UndecodedRequest } from "./undecoded-request.js";
+import { QuireError } from "../../../base/errors.ts";
+import { KIB, MIB } from "../../../base/limits.ts";
+import type { ArrivingCall } from "../../../wire/transport.ts";
+import { callerOf, type Login, type LoginConnection } from "../../security/logins/login.ts";
+import { credentialsToCheck, type LoginMessages, type LoginPolicy } from "../../security/logins/login-policy.ts";
+import type { Logins } from "../../security/logins/logins.ts";
+import { ActiveCall, type CallStep } from "./active-call.ts";
+import { LOGIN_MESSAGES, secretOf } from "./call-credentials.ts";
+import { clientIdOf } from "./client-id.ts";
+import { isLasting, type MethodRules } from "./method-rules.ts";
+import { UndecodedRequest } from "./undecoded-request.ts";
 
 /** How the calls of a protocol carry their secrets. */
 export interface CallCredentials {

@@ -1,10 +1,10 @@
-import type { Permission } from "../../../base/access/access.js";
-import { checkPermissions } from "../../../base/access/check-permissions.js";
-import { assert } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import type { Authorizer } from "../../security/authorizer.js";
-import type { CallStep } from "./active-call.js";
-import type { MethodRules } from "./method-rules.js";
+import type { Permission } from "../../../base/access/access.ts";
+import { checkPermissions } from "../../../base/access/check-permissions.ts";
+import { assert } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { Authorizer } from "../../security/authorizer.ts";
+import type { CallStep } from "./active-call.ts";
+import type { MethodRules } from "./method-rules.ts";
 
 /**
  * Gives the call of a user its permissions, and refuses it unless they cover what its rule lists. The step runs where a

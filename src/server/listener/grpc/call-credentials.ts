@@ -1,7 +1,7 @@
-import { splitBasic } from "../../../base/access/basic-credentials.js";
-import { type Credentials, credentialsRefused } from "../../security/logins/login.js";
-import { bearerCredentials, type LoginMessages } from "../../security/logins/login-policy.js";
-import type { ActiveCall } from "./active-call.js";
+import { splitBasic } from "../../../base/access/basic-credentials.ts";
+import { type Credentials, credentialsRefused } from "../../security/logins/login.ts";
+import { bearerCredentials, type LoginMessages } from "../../security/logins/login-policy.ts";
+import type { ActiveCall } from "./active-call.ts";
 
 export const LOGIN_MESSAGES: LoginMessages = {
   credentialsRequired:

@@ -1,11 +1,11 @@
 import type { handleBidiStreamingCall, handleServerStreamingCall, handleUnaryCall } from "@grpc/grpc-js";
-import { type CallContext, countdown } from "../../../base/call-context.js";
-import { QuireError } from "../../../base/errors.js";
-import { toServiceError } from "../../../wire/status.js";
-import { ActiveCall, type CallStep } from "./active-call.js";
-import { answerOf, type CallEdge } from "./answer-of.js";
-import { BidiStream, ServerStream } from "./server-stream.js";
-import { UnsentAnswers } from "./unsent-answers.js";
+import { type CallContext, countdown } from "../../../base/call-context.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { toServiceError } from "../../../wire/status.ts";
+import { ActiveCall, type CallStep } from "./active-call.ts";
+import { answerOf, type CallEdge } from "./answer-of.ts";
+import { BidiStream, ServerStream } from "./server-stream.ts";
+import { UnsentAnswers } from "./unsent-answers.ts";
 
 /** Passes calls on to another broker. Its methods return undefined or false for a call that this broker handles. */
 interface Tunnel {

@@ -1,5 +1,5 @@
-import { boundedClientId } from "../../security/logins/login-policy.js";
-import type { ActiveCall } from "./active-call.js";
+import { boundedClientId } from "../../security/logins/login-policy.ts";
+import type { ActiveCall } from "./active-call.ts";
 
 const CLIENT_ID_KEY = "quire-client-id";
 

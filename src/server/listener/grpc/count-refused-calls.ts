@@ -1,5 +1,5 @@
-import type { EdgeMetrics } from "../../routing/edge-metrics.js";
-import type { CallStep } from "./active-call.js";
+import type { EdgeMetrics } from "../../routing/edge-metrics.ts";
+import type { CallStep } from "./active-call.ts";
 
 /**
  * Counts the calls that end with an error. Calls that the client has cancelled do not count, because nobody gets the

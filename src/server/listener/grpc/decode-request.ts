@@ -1,5 +1,5 @@
-import type { CallStep } from "./active-call.js";
-import { UndecodedRequest } from "./undecoded-request.js";
+import type { CallStep } from "./active-call.ts";
+import { UndecodedRequest } from "./undecoded-request.ts";
 
 /** Decodes the request of a client. The steps before this one, such as the login, see only its length. */
 export const decodeRequest: CallStep = (call) => {

@@ -1,14 +1,14 @@
-import type { Throttle } from "../../../base/access/access.js";
-import { acceptsNotices, throttleHeaders } from "../../../wire/codecs/throttle.js";
-import { isTunnelled } from "../../../wire/forwarding.js";
-import { awaitTurn, callQuota } from "../../security/quotas/call-quota.js";
-import type { CountedConnection } from "../../security/quotas/connection-counts.js";
-import type { Meter, Usage } from "../../security/quotas/meter.js";
-import type { Quotas } from "../../security/quotas/quotas.js";
-import type { ActiveCall, CallStep } from "./active-call.js";
-import { clientIdOf } from "./client-id.js";
-import { type MethodUsage, NEVER_WAITS, type QuotaRules, usageOf } from "./method-rules.js";
-import { StreamQuota } from "./stream-quota.js";
+import type { Throttle } from "../../../base/access/access.ts";
+import { acceptsNotices, throttleHeaders } from "../../../wire/codecs/throttle.ts";
+import { isTunnelled } from "../../../wire/forwarding.ts";
+import { awaitTurn, callQuota } from "../../security/quotas/call-quota.ts";
+import type { CountedConnection } from "../../security/quotas/connection-counts.ts";
+import type { Meter, Usage } from "../../security/quotas/meter.ts";
+import type { Quotas } from "../../security/quotas/quotas.ts";
+import type { ActiveCall, CallStep } from "./active-call.ts";
+import { clientIdOf } from "./client-id.ts";
+import { type MethodUsage, NEVER_WAITS, type QuotaRules, usageOf } from "./method-rules.ts";
+import { StreamQuota } from "./stream-quota.ts";
 
 /** The part of its deadline that a call keeps for its work: one half, up to this time. */
 const WORK_MS = 1_000;

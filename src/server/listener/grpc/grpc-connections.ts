@@ -1,12 +1,12 @@
-import type { QuireError } from "../../../base/errors.js";
-import { connectionLimits } from "../../../base/limits.js";
-import type { Clock, Timer } from "../../../base/ports.js";
-import type { ServerConnection } from "../../../wire/transport.js";
-import type { ClientConnection } from "../connections/client-connection.js";
-import type { ConnectionRegistry } from "../connections/connection-registry.js";
-import type { ActiveCall, CallStep } from "./active-call.js";
-import { clientIdOf, userAgentOf } from "./client-id.js";
-import { isLasting, type MethodRules } from "./method-rules.js";
+import type { QuireError } from "../../../base/errors.ts";
+import { connectionLimits } from "../../../base/limits.ts";
+import type { Clock, Timer } from "../../../base/ports.ts";
+import type { ServerConnection } from "../../../wire/transport.ts";
+import type { ClientConnection } from "../connections/client-connection.ts";
+import type { ConnectionRegistry } from "../connections/connection-registry.ts";
+import type { ActiveCall, CallStep } from "./active-call.ts";
+import { clientIdOf, userAgentOf } from "./client-id.ts";
+import { isLasting, type MethodRules } from "./method-rules.ts";
 
 export interface GrpcConnectionsOptions {
   readonly protocol: string;

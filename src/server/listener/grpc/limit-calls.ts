@@ -1,5 +1,5 @@
-import { QuireError } from "../../../base/errors.js";
-import type { CallStep } from "./active-call.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { CallStep } from "./active-call.ts";
 
 export interface CallLimits {
   readonly unaryCallsMax: number;

@@ -1,5 +1,5 @@
-import type { Lane } from "../../../base/scheduler/scheduler.js";
-import type { ServerConnection } from "../../../wire/transport.js";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
+import type { ServerConnection } from "../../../wire/transport.ts";
 
 /**
  * A connection is closed after 30 to 40 seconds of silence. Rounds count instead of time, so that a stall of the broker

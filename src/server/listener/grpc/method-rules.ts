@@ -1,8 +1,8 @@
 /** The rules with which a protocol over gRPC describes its methods to the steps of this folder. */
-import type { Permission, Permissions } from "../../../base/access/access.js";
-import type { Caller } from "../../../base/call-context.js";
-import type { Usage } from "../../security/quotas/meter.js";
-import type { ActiveCall } from "./active-call.js";
+import type { Permission, Permissions } from "../../../base/access/access.ts";
+import type { Caller } from "../../../base/call-context.ts";
+import type { Usage } from "../../security/quotas/meter.ts";
+import type { ActiveCall } from "./active-call.ts";
 
 /** The rule of a unary method or a server stream. `Lookup` resolves the ids in requests. */
 export interface CallRule<Request, Lookup> {

@@ -1,8 +1,8 @@
-import { QuireError } from "../../../base/errors.js";
-import { acceptsSecrets, type LoginPolicy } from "../../security/logins/login-policy.js";
-import type { CallStep } from "./active-call.js";
-import { LOGIN_MESSAGES } from "./call-credentials.js";
-import { callRuleOf, type MethodRules } from "./method-rules.js";
+import { QuireError } from "../../../base/errors.ts";
+import { acceptsSecrets, type LoginPolicy } from "../../security/logins/login-policy.ts";
+import type { CallStep } from "./active-call.ts";
+import { LOGIN_MESSAGES } from "./call-credentials.ts";
+import { callRuleOf, type MethodRules } from "./method-rules.ts";
 
 /**
  * Refuses to set a password or to create a token on a connection without TLS. The step applies in every `auth.mode`,

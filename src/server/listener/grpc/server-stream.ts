@@ -1,15 +1,15 @@
 import type { Writable } from "node:stream";
 import { Metadata, type ServerDuplexStream } from "@grpc/grpc-js";
-import { assert } from "../../../base/assert.js";
-import type { CallContext } from "../../../base/call-context.js";
-import type { ConnectionSubscription } from "../../../base/connections/connection-description.js";
-import type { QuireError } from "../../../base/errors.js";
-import { readOneAhead } from "../../../wire/read-one-ahead.js";
-import { toServiceError } from "../../../wire/status.js";
-import type { Outflow } from "../../security/quotas/outflow.js";
-import type { SessionCall } from "../../security/session-call.js";
-import type { ActiveCall } from "./active-call.js";
-import { answerOf, type CallEdge } from "./answer-of.js";
+import { assert } from "../../../base/assert.ts";
+import type { CallContext } from "../../../base/call-context.ts";
+import type { ConnectionSubscription } from "../../../base/connections/connection-description.ts";
+import type { QuireError } from "../../../base/errors.ts";
+import { readOneAhead } from "../../../wire/read-one-ahead.ts";
+import { toServiceError } from "../../../wire/status.ts";
+import type { Outflow } from "../../security/quotas/outflow.ts";
+import type { SessionCall } from "../../security/session-call.ts";
+import type { ActiveCall } from "./active-call.ts";
+import { answerOf, type CallEdge } from "./answer-of.ts";
 
 type WritableCall = Pick<Writable, "write" | "end" | "emit" | "on"> &
   Pick<ServerDuplexStream<unknown, unknown>, "sendMetadata">;

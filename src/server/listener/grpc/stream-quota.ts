@@ -1,8 +1,8 @@
-import type { Throttle } from "../../../base/access/access.js";
-import type { Meter } from "../../security/quotas/meter.js";
-import { Outflow } from "../../security/quotas/outflow.js";
-import type { WaitingRoom } from "../../security/quotas/waiting-room.js";
-import type { MethodUsage } from "./method-rules.js";
+import type { Throttle } from "../../../base/access/access.ts";
+import type { Meter } from "../../security/quotas/meter.ts";
+import { Outflow } from "../../security/quotas/outflow.ts";
+import type { WaitingRoom } from "../../security/quotas/waiting-room.ts";
+import type { MethodUsage } from "./method-rules.ts";
 
 /** The notice of a shorter delay is not worth a message of its own. */
 const NOTICE_DELAY_MS_MIN = 100;

@@ -1,6 +1,6 @@
-import { assert } from "../../../base/assert.js";
-import { MalformedRequest } from "../../../wire/method.js";
-import type { RpcServer } from "../../../wire/transport.js";
+import { assert } from "../../../base/assert.ts";
+import { MalformedRequest } from "../../../wire/method.ts";
+import type { RpcServer } from "../../../wire/transport.ts";
 
 /**
  * The bytes of a request. A decoded request can take 45 times their size, so a server decodes it only after it has

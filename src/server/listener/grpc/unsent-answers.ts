@@ -1,5 +1,5 @@
-import { KIB, MIB } from "../../../base/limits.js";
-import type { RpcServer } from "../../../wire/transport.js";
+import { KIB, MIB } from "../../../base/limits.ts";
+import type { RpcServer } from "../../../wire/transport.ts";
 
 /** A connection gets no further answer while this many bytes wait for it. */
 const CONNECTION_BYTES_MAX = 8 * MIB;

@@ -1,9 +1,9 @@
 /** The mechanisms of SASL. Each turns the messages of a client into credentials, which `Logins` checks. */
-import { credentialsRefused } from "../../security/logins/login.js";
-import { bearerCredentials, passwordCredentials } from "../../security/logins/login-policy.js";
-import type { Logins } from "../../security/logins/logins.js";
-import type { SaslExchange } from "./sasl-exchange.js";
-import { scramExchange } from "./scram-exchange.js";
+import { credentialsRefused } from "../../security/logins/login.ts";
+import { bearerCredentials, passwordCredentials } from "../../security/logins/login-policy.ts";
+import type { Logins } from "../../security/logins/logins.ts";
+import type { SaslExchange } from "./sasl-exchange.ts";
+import { scramExchange } from "./scram-exchange.ts";
 
 /** RFC 4616. @throws QuireError CREDENTIALS_REFUSED */
 export function readPlain(message: string): { readonly user: string; readonly password: string } {

@@ -1,4 +1,4 @@
-import type { Credentials } from "../../security/logins/login.js";
+import type { Credentials } from "../../security/logins/login.ts";
 
 /** A challenge for the client, or its credentials together with the message that it gets if they are accepted. */
 export type SaslStep =

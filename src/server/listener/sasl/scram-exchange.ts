@@ -1,8 +1,8 @@
 /** The server's side of SCRAM (RFC 5802), without channel binding. */
-import { secretBytes } from "../../../base/system-ports.js";
-import { credentialsRefused } from "../../security/logins/login.js";
-import { type ScramParameters, serverSignatureFor } from "../../security/logins/scram.js";
-import type { SaslExchange, SaslStep } from "./sasl-exchange.js";
+import { secretBytes } from "../../../base/system-ports.ts";
+import { credentialsRefused } from "../../security/logins/login.ts";
+import { type ScramParameters, serverSignatureFor } from "../../security/logins/scram.ts";
+import type { SaslExchange, SaslStep } from "./sasl-exchange.ts";
 
 const CLIENT_FIRST = /^([ny],(?:a=([^,]*))?,)(n=([^,]+),r=([^,]+)(?:,.*)?)$/s;
 const CLIENT_FINAL = /^(c=([^,]+),r=([^,]+)(?:,.*)?),p=([^,]+)$/s;

@@ -1,8 +1,8 @@
-import { features } from "../../../base/feature-level.js";
-import type { FenceAnswer, FenceRequest } from "../../../core/broker/growth/fence-writer.js";
-import { onCluster } from "../needs.js";
-import type { Ask } from "../peers/peer-call.js";
-import type { Routing } from "../routing.js";
+import { features } from "../../../base/feature-level.ts";
+import type { FenceAnswer, FenceRequest } from "../../../core/broker/growth/fence-writer.ts";
+import { onCluster } from "../needs.ts";
+import type { Ask } from "../peers/peer-call.ts";
+import type { Routing } from "../routing.ts";
 
 export type AskFence = Ask<FenceRequest, FenceAnswer>;
 

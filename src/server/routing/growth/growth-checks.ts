@@ -1,12 +1,12 @@
 /** What a request for a growth checks before and after the controller has begun it. */
-import { type CallContext, ownCall } from "../../../base/call-context.js";
-import { QuireError } from "../../../base/errors.js";
-import { describeGrowth, namePartitions } from "../../../base/topics/describe-growth.js";
-import { growthInProgress } from "../../../base/topics/growth.js";
-import type { ClusterView, TopicChange } from "../../../core/cluster/view.js";
-import { mapSome } from "../map-some.js";
-import type { TopicDescription } from "../request-types.js";
-import type { Routing } from "../routing.js";
+import { type CallContext, ownCall } from "../../../base/call-context.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { describeGrowth, namePartitions } from "../../../base/topics/describe-growth.ts";
+import { growthInProgress } from "../../../base/topics/growth.ts";
+import type { ClusterView, TopicChange } from "../../../core/cluster/view.ts";
+import { mapSome } from "../map-some.ts";
+import type { TopicDescription } from "../request-types.ts";
+import type { Routing } from "../routing.ts";
 
 const CHECKS_AT_A_TIME = 64;
 

@@ -1,14 +1,14 @@
-import { Slots, withSlot } from "../../../base/algorithms/slots.js";
-import { countdown, ownCall } from "../../../base/call-context.js";
-import { toRefusal } from "../../../base/errors.js";
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { Clock, Logger, Timer } from "../../../base/ports.js";
-import type { Growth } from "../../../base/topics/growth.js";
-import type { FenceAnswer, FenceRequest } from "../../../core/broker/growth/fence-writer.js";
-import type { GrowthAdmin } from "../../../core/cluster/controller/topics-admin.js";
-import type { RecordedFence } from "../../../core/cluster/metadata/growths.js";
-import type { ClusterView, PartitionInfo, TopicInfo, ViewChange } from "../../../core/cluster/view.js";
-import type { AskFence } from "./ask-fence.js";
+import { Slots, withSlot } from "../../../base/algorithms/slots.ts";
+import { countdown, ownCall } from "../../../base/call-context.ts";
+import { toRefusal } from "../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../base/ids.ts";
+import type { Clock, Logger, Timer } from "../../../base/ports.ts";
+import type { Growth } from "../../../base/topics/growth.ts";
+import type { FenceAnswer, FenceRequest } from "../../../core/broker/growth/fence-writer.ts";
+import type { GrowthAdmin } from "../../../core/cluster/controller/topics-admin.ts";
+import type { RecordedFence } from "../../../core/cluster/metadata/growths.ts";
+import type { ClusterView, PartitionInfo, TopicInfo, ViewChange } from "../../../core/cluster/view.ts";
+import type { AskFence } from "./ask-fence.ts";
 
 export interface GrowthJobOptions {
   readonly view: ClusterView;

@@ -1,6 +1,6 @@
-import { type CallContext, countdown } from "../../../base/call-context.js";
-import type { Ask } from "../peers/peer-call.js";
-import type { Routing } from "../routing.js";
+import { type CallContext, countdown } from "../../../base/call-context.ts";
+import type { Ask } from "../peers/peer-call.ts";
+import type { Routing } from "../routing.ts";
 
 /** The maximum time for the answer of the controller and for the missing changes together. */
 export const CATCH_UP_MS_MAX = 2_000;

@@ -1,12 +1,12 @@
-import type { BrokerStateName } from "../../../base/cluster/broker-state.js";
-import type { NodeId } from "../../../base/ids.js";
-import { type Sliced, scan } from "../../../base/scheduler/sliced.js";
-import { scanPartitions } from "../../../core/cluster/all-topics.js";
-import type { MoveProgress } from "../../../core/cluster/move-info.js";
-import { shownLeader } from "../../../core/cluster/shown-leader.js";
-import { takesFromDrained } from "../../../core/cluster/takers.js";
-import type { ClusterView, PartitionInfo, TopicPartition } from "../../../core/cluster/view.js";
-import { type MoveTotals, totalsOf } from "./moves.js";
+import type { BrokerStateName } from "../../../base/cluster/broker-state.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { type Sliced, scan } from "../../../base/scheduler/sliced.ts";
+import { scanPartitions } from "../../../core/cluster/all-topics.ts";
+import type { MoveProgress } from "../../../core/cluster/move-info.ts";
+import { shownLeader } from "../../../core/cluster/shown-leader.ts";
+import { takesFromDrained } from "../../../core/cluster/takers.ts";
+import type { ClusterView, PartitionInfo, TopicPartition } from "../../../core/cluster/view.ts";
+import { type MoveTotals, totalsOf } from "./moves.ts";
 
 /** The progress of a broker's drain or removal. `GetBrokerStateResponse` in operations.proto describes the fields. */
 export interface BrokerProgress {

@@ -1,10 +1,10 @@
-import { features } from "../../../base/feature-level.js";
-import type { NodeId } from "../../../base/ids.js";
-import type { LocalView } from "../../../core/cluster/local-view.js";
-import type { Contact } from "../../../core/cluster/rebuild/count-absence.js";
-import { brokersOnly } from "../needs.js";
-import type { AskBroker } from "../peers/peer-call.js";
-import type { Peers } from "../peers/peers.js";
+import { features } from "../../../base/feature-level.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { LocalView } from "../../../core/cluster/local-view.ts";
+import type { Contact } from "../../../core/cluster/rebuild/count-absence.ts";
+import { brokersOnly } from "../needs.ts";
+import type { AskBroker } from "../peers/peer-call.ts";
+import type { Peers } from "../peers/peers.ts";
 
 interface ContactsRequest {
   readonly about: readonly NodeId[];

@@ -2,22 +2,22 @@
  * The requests about moves, brokers, the object store and versions of the metadata, which only the controller answers.
  */
 
-import type { Permission } from "../../../base/access/access.js";
-import { features } from "../../../base/feature-level.js";
-import type { NodeId } from "../../../base/ids.js";
-import { runSliced } from "../../../base/scheduler/sliced.js";
-import type { AttachRequest } from "../../../base/topics/stored-topics.js";
-import type { BrokerState, RemovalOptions } from "../../../core/cluster/broker-info.js";
-import type { MoveRequest } from "../../../core/cluster/move-info.js";
-import type { TopicChange, TopicPartition } from "../../../core/cluster/view.js";
-import { onCluster, onTopic, toListMoves } from "../needs.js";
-import type { Routing } from "../routing.js";
-import { describeTopic } from "../topics.js";
-import { brokerProgress } from "./broker-progress.js";
-import { cancelMoves, type MoveSelection, movePage, startMoves } from "./moves.js";
-import { setBrokerState } from "./set-broker-state.js";
-import { type IssuedIds, showsIds } from "./shows-ids.js";
-import { storeOf } from "./store-of.js";
+import type { Permission } from "../../../base/access/access.ts";
+import { features } from "../../../base/feature-level.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { runSliced } from "../../../base/scheduler/sliced.ts";
+import type { AttachRequest } from "../../../base/topics/stored-topics.ts";
+import type { BrokerState, RemovalOptions } from "../../../core/cluster/broker-info.ts";
+import type { MoveRequest } from "../../../core/cluster/move-info.ts";
+import type { TopicChange, TopicPartition } from "../../../core/cluster/view.ts";
+import { onCluster, onTopic, toListMoves } from "../needs.ts";
+import type { Routing } from "../routing.ts";
+import { describeTopic } from "../topics.ts";
+import { brokerProgress } from "./broker-progress.ts";
+import { cancelMoves, type MoveSelection, movePage, startMoves } from "./moves.ts";
+import { setBrokerState } from "./set-broker-state.ts";
+import { type IssuedIds, showsIds } from "./shows-ids.ts";
+import { storeOf } from "./store-of.ts";
 
 export type ControllerCalls = ReturnType<typeof defineControllerCalls>;
 

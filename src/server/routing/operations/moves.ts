@@ -1,11 +1,11 @@
 /** The controller's part of the requests that start, list and cancel moves. */
 
-import { features } from "../../../base/feature-level.js";
-import type { NodeId } from "../../../base/ids.js";
-import { metadataNotRead, requireFeature } from "../../../base/refusals.js";
-import type { MoveProgress, MoveRequest, MovesAdmin } from "../../../core/cluster/move-info.js";
-import type { ClusterView, TopicPartition } from "../../../core/cluster/view.js";
-import type { OperationsAdmin } from "./operations-admin.js";
+import { features } from "../../../base/feature-level.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { metadataNotRead, requireFeature } from "../../../base/refusals.ts";
+import type { MoveProgress, MoveRequest, MovesAdmin } from "../../../core/cluster/move-info.ts";
+import type { ClusterView, TopicPartition } from "../../../core/cluster/view.ts";
+import type { OperationsAdmin } from "./operations-admin.ts";
 
 /** An undefined field selects all topics, or all partitions. */
 export interface MoveSelection {

@@ -1,7 +1,7 @@
-import type { NodeId } from "../../../base/ids.js";
-import type { BrokerState, RemovalOptions } from "../../../core/cluster/broker-info.js";
-import type { ClusterView } from "../../../core/cluster/view.js";
-import type { OperationsAdmin } from "./operations-admin.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { BrokerState, RemovalOptions } from "../../../core/cluster/broker-info.ts";
+import type { ClusterView } from "../../../core/cluster/view.ts";
+import type { OperationsAdmin } from "./operations-admin.ts";
 
 /**
  * Stores the state of a broker. If that cancels its removal, the moves that would still empty the broker are cancelled

@@ -1,5 +1,5 @@
-import type { QueuesView } from "../../../core/cluster/queue-info.js";
-import type { ClusterView } from "../../../core/cluster/view.js";
+import type { QueuesView } from "../../../core/cluster/queue-info.ts";
+import type { ClusterView } from "../../../core/cluster/view.ts";
 
 /**
  * The highest id of each kind in a request, or 0. Ids are issued in rising order, so a view that shows the highest one

@@ -1,10 +1,10 @@
-import { QuireError } from "../../../base/errors.js";
-import { features } from "../../../base/feature-level.js";
-import { requireFeature } from "../../../base/refusals.js";
-import type { StoreAdmin } from "../../../base/topics/stored-topics.js";
-import type { ClusterView } from "../../../core/cluster/view.js";
-import type { Routing } from "../routing.js";
-import { checkReady } from "../topics.js";
+import { QuireError } from "../../../base/errors.ts";
+import { features } from "../../../base/feature-level.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import type { StoreAdmin } from "../../../base/topics/stored-topics.ts";
+import type { ClusterView } from "../../../core/cluster/view.ts";
+import type { Routing } from "../routing.ts";
+import { checkReady } from "../topics.ts";
 
 /** @throws QuireError NOT_READY, FEATURE_LEVEL_UNSUPPORTED */
 export function checkTiersEnabled(view: ClusterView): void {

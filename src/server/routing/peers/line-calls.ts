@@ -1,13 +1,13 @@
-import { InvariantError } from "../../../base/assert.js";
-import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import type { NodeId } from "../../../base/ids.js";
-import { NoAnswerError } from "../../../base/no-answer-error.js";
-import { onAbort } from "../../../base/on-abort.js";
-import type { Clock } from "../../../base/ports.js";
-import { fromOutcome, type Outcome, toOutcome } from "../peer-outcome.js";
-import type { Dial, ServeLine } from "./lines.js";
-import type { PeerMessage, PeerRpc } from "./peer-call.js";
+import { InvariantError } from "../../../base/assert.ts";
+import { type CallContext, countdown, ownCall } from "../../../base/call-context.ts";
+import { QuireError, toQuireError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { NoAnswerError } from "../../../base/no-answer-error.ts";
+import { onAbort } from "../../../base/on-abort.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { fromOutcome, type Outcome, toOutcome } from "../peer-outcome.ts";
+import type { Dial, ServeLine } from "./lines.ts";
+import type { PeerMessage, PeerRpc } from "./peer-call.ts";
 
 interface Greeting {
   readonly rpc: PeerRpc;

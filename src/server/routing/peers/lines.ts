@@ -1,12 +1,12 @@
-import { assert } from "../../../base/assert.js";
-import type { BytePipe, BytePipeEvents, OpenBytePipe } from "../../../base/byte-pipe.js";
-import { QuireError } from "../../../base/errors.js";
-import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
-import type { Clock, Timer } from "../../../base/ports.js";
-import { leaderUnknown, notConnected } from "../../../base/refusals.js";
-import type { BrokerInfo, ClusterView } from "../../../core/cluster/view.js";
-import { otherBroker } from "../remote-broker.js";
-import { type AcceptLine, type Line, type LineEvents, Pipe } from "./pipe.js";
+import { assert } from "../../../base/assert.ts";
+import type { BytePipe, BytePipeEvents, OpenBytePipe } from "../../../base/byte-pipe.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
+import type { Clock, Timer } from "../../../base/ports.ts";
+import { leaderUnknown, notConnected } from "../../../base/refusals.ts";
+import type { BrokerInfo, ClusterView } from "../../../core/cluster/view.ts";
+import { otherBroker } from "../remote-broker.ts";
+import { type AcceptLine, type Line, type LineEvents, Pipe } from "./pipe.ts";
 
 interface LinesOptions {
   readonly view: ClusterView;

@@ -1,11 +1,11 @@
 /** The rows that define requests between brokers. Requests and answers are plain data, and travel as JSON. */
 
-import type { Permission } from "../../../base/access/access.js";
-import type { CallContext } from "../../../base/call-context.js";
-import type { QuireError } from "../../../base/errors.js";
-import type { Feature } from "../../../base/feature-level.js";
-import type { NodeId } from "../../../base/ids.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
+import type { Permission } from "../../../base/access/access.ts";
+import type { CallContext } from "../../../base/call-context.ts";
+import type { QuireError } from "../../../base/errors.ts";
+import type { Feature } from "../../../base/feature-level.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
 
 /** The RPCs that carry requests: `Operate`, `Ask` and `AskTransactions` in peer.proto. */
 export type PeerRpc = "operations" | "queues" | "transactions";

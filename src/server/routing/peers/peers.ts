@@ -1,19 +1,19 @@
-import type { Permission } from "../../../base/access/access.js";
-import { assert, InvariantError } from "../../../base/assert.js";
-import type { OpenBytePipe, PipeRpc } from "../../../base/byte-pipe.js";
-import type { CallContext } from "../../../base/call-context.js";
-import { QuireError, toRefusal } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import type { NodeId } from "../../../base/ids.js";
-import type { Clock } from "../../../base/ports.js";
-import { featureRefusal, metadataNotRead } from "../../../base/refusals.js";
-import type { BrokerInfo, ClusterView, TopicPartition } from "../../../core/cluster/view.js";
-import type { Forwarder } from "../forwarder.js";
-import { mapSome } from "../map-some.js";
-import { fromOutcome, type Outcome, toOutcome } from "../peer-outcome.js";
-import type { RemoteBroker } from "../remote-broker.js";
-import { answerOverLine, askOverLine } from "./line-calls.js";
-import { type Dial, Lines, type ServeLine } from "./lines.js";
+import type { Permission } from "../../../base/access/access.ts";
+import { assert, InvariantError } from "../../../base/assert.ts";
+import type { OpenBytePipe, PipeRpc } from "../../../base/byte-pipe.ts";
+import type { CallContext } from "../../../base/call-context.ts";
+import { QuireError, toRefusal } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { featureRefusal, metadataNotRead } from "../../../base/refusals.ts";
+import type { BrokerInfo, ClusterView, TopicPartition } from "../../../core/cluster/view.ts";
+import type { Forwarder } from "../forwarder.ts";
+import { mapSome } from "../map-some.ts";
+import { fromOutcome, type Outcome, toOutcome } from "../peer-outcome.ts";
+import type { RemoteBroker } from "../remote-broker.ts";
+import { answerOverLine, askOverLine } from "./line-calls.ts";
+import { type Dial, Lines, type ServeLine } from "./lines.ts";
 import type {
   Ask,
   AskBroker,
@@ -23,7 +23,7 @@ import type {
   PeerCall,
   PeerMessage,
   PeerRpc,
-} from "./peer-call.js";
+} from "./peer-call.ts";
 
 /** Opens a pipe of bytes to another broker. */
 export type DialPipe = (broker: BrokerInfo, rpc: PipeRpc) => OpenBytePipe;

@@ -1,9 +1,9 @@
-import { ByteQueue } from "../../../base/algorithms/byte-queue.js";
-import type { BytePipe, OpenBytePipe } from "../../../base/byte-pipe.js";
-import { QuireError } from "../../../base/errors.js";
-import { KIB, lineLimits, MIB } from "../../../base/limits.js";
-import type { Clock, Timer } from "../../../base/ports.js";
-import { fromOutcome, type Outcome, toOutcome } from "../peer-outcome.js";
+import { ByteQueue } from "../../../base/algorithms/byte-queue.ts";
+import type { BytePipe, OpenBytePipe } from "../../../base/byte-pipe.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { KIB, lineLimits, MIB } from "../../../base/limits.ts";
+import type { Clock, Timer } from "../../../base/ports.ts";
+import { fromOutcome, type Outcome, toOutcome } from "../peer-outcome.ts";
 
 /** One end of a stream: an ordered exchange of JSON values with one broker. After its end, both methods do nothing. */
 export interface Line {

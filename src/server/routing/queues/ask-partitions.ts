@@ -1,7 +1,7 @@
-import type { CallContext } from "../../../base/call-context.js";
-import { QuireError } from "../../../base/errors.js";
-import type { PartitionAnswer, PartitionRequest, PartitionRequests } from "../../../core/broker/queues/queues-port.js";
-import type { Routing } from "../routing.js";
+import type { CallContext } from "../../../base/call-context.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { PartitionAnswer, PartitionRequest, PartitionRequests } from "../../../core/broker/queues/queues-port.ts";
+import type { Routing } from "../routing.ts";
 
 /** Sends each request to the leader of its partition. Returns one outcome for each, in the same order. */
 export function askPartitions<Kind extends keyof PartitionRequests>(

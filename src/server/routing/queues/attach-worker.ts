@@ -1,6 +1,6 @@
-import { QuireError } from "../../../base/errors.js";
-import type { LocalQueue } from "../../../core/broker/queues/local-queue.js";
-import type { Taker } from "../../../core/broker/queues/queues-port.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { LocalQueue } from "../../../core/broker/queues/local-queue.ts";
+import type { Taker } from "../../../core/broker/queues/queues-port.ts";
 
 /** Connects a worker to the partitions that this broker leads, and ends its earlier connection with MEMBER_FENCED. */
 export function attachWorker(queue: LocalQueue, taker: Taker): void {

@@ -1,12 +1,12 @@
 /** Reads flows through any broker. */
-import type { CallContext } from "../../../base/call-context.js";
-import { toQuireError } from "../../../base/errors.js";
-import { MIB, queueLimits } from "../../../base/limits.js";
-import { type FlowRelative, flowLimits } from "../../../base/queues/flow-link.js";
-import { isGone } from "../../../core/broker/queues/flows/flow-lookup.js";
-import type { FlowAnswer, FlowKind, FlowRequest, FlowView } from "../../../core/broker/queues/flows/flows-port.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
-import type { Routing } from "../routing.js";
+import type { CallContext } from "../../../base/call-context.ts";
+import { toQuireError } from "../../../base/errors.ts";
+import { MIB, queueLimits } from "../../../base/limits.ts";
+import { type FlowRelative, flowLimits } from "../../../base/queues/flow-link.ts";
+import { isGone } from "../../../core/broker/queues/flows/flow-lookup.ts";
+import type { FlowAnswer, FlowKind, FlowRequest, FlowView } from "../../../core/broker/queues/flows/flows-port.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
+import type { Routing } from "../routing.ts";
 
 export interface ListedFlowJob extends TopicPartition {
   readonly group: string;

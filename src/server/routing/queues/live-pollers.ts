@@ -3,12 +3,12 @@
  * sends heartbeats.
  */
 
-import { countdown, ownCall } from "../../../base/call-context.js";
-import { QuireError } from "../../../base/errors.js";
-import type { Attempt } from "../../../core/broker/queues/queues-port.js";
-import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
-import type { AskBroker } from "../peers/peer-call.js";
-import type { Routing } from "../routing.js";
+import { countdown, ownCall } from "../../../base/call-context.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { Attempt } from "../../../core/broker/queues/queues-port.ts";
+import type { QueueGroupInfo } from "../../../core/cluster/queue-info.ts";
+import type { AskBroker } from "../peers/peer-call.ts";
+import type { Routing } from "../routing.ts";
 
 const ANSWER_MS = 1_000;
 

@@ -1,12 +1,12 @@
 /** Records and checks the users on whose behalf brokers write dead letters and the occurrences of schedules. */
 
-import { implied, type Permission } from "../../../base/access/access.js";
-import type { CallContext } from "../../../base/call-context.js";
-import type { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { defaultQueueSettings } from "../../../base/queues/queue-settings.js";
-import type { QueueCommand, QueueGroupInfo, ScheduleInfo } from "../../../core/cluster/queue-info.js";
-import type { Routing } from "../routing.js";
+import { implied, type Permission } from "../../../base/access/access.ts";
+import type { CallContext } from "../../../base/call-context.ts";
+import type { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { defaultQueueSettings } from "../../../base/queues/queue-settings.ts";
+import type { QueueCommand, QueueGroupInfo, ScheduleInfo } from "../../../core/cluster/queue-info.ts";
+import type { Routing } from "../routing.ts";
 
 const onTopic = (operation: "read" | "write", name: string): Permission => ({ operation, resource: "topic", name });
 

@@ -1,29 +1,29 @@
 /** The requests about queue groups that brokers send each other. */
 
-import type { Permission } from "../../../base/access/access.js";
-import { unreachable } from "../../../base/assert.js";
-import type { CallContext } from "../../../base/call-context.js";
-import { features } from "../../../base/feature-level.js";
-import type { PrioritySet } from "../../../base/queues/priority-share.js";
-import { COMPANION_GROUP } from "../../../base/topics/companion-topic.js";
-import type { FlowRequest } from "../../../core/broker/queues/flows/flows-port.js";
-import { answerRequest } from "../../../core/broker/queues/partition-requests.js";
-import { reportOf } from "../../../core/broker/queues/queue-report.js";
+import type { Permission } from "../../../base/access/access.ts";
+import { unreachable } from "../../../base/assert.ts";
+import type { CallContext } from "../../../base/call-context.ts";
+import { features } from "../../../base/feature-level.ts";
+import type { PrioritySet } from "../../../base/queues/priority-share.ts";
+import { COMPANION_GROUP } from "../../../base/topics/companion-topic.ts";
+import type { FlowRequest } from "../../../core/broker/queues/flows/flows-port.ts";
+import { answerRequest } from "../../../core/broker/queues/partition-requests.ts";
+import { reportOf } from "../../../core/broker/queues/queue-report.ts";
 import type {
   Attempt,
   Demand,
   PartitionRequest,
   PartitionRequests,
   QueueReport,
-} from "../../../core/broker/queues/queues-port.js";
-import { answerRelative } from "../../../core/broker/queues/relative-requests.js";
-import type { RelativeRequest } from "../../../core/broker/queues/relatives-port.js";
-import { type JobsWait, untilEnded } from "../../../core/broker/queues/results/until-ended.js";
-import { type TakeTerms, takeJobs } from "../../../core/broker/queues/take-jobs.js";
-import type { TenantReport } from "../../../core/broker/queues/tenants/permit-messages.js";
-import type { QueueCommand } from "../../../core/cluster/queue-info.js";
-import { awaitView } from "../await-view.js";
-import { awaitIds } from "../issued-ids.js";
+} from "../../../core/broker/queues/queues-port.ts";
+import { answerRelative } from "../../../core/broker/queues/relative-requests.ts";
+import type { RelativeRequest } from "../../../core/broker/queues/relatives-port.ts";
+import { type JobsWait, untilEnded } from "../../../core/broker/queues/results/until-ended.ts";
+import { type TakeTerms, takeJobs } from "../../../core/broker/queues/take-jobs.ts";
+import type { TenantReport } from "../../../core/broker/queues/tenants/permit-messages.ts";
+import type { QueueCommand } from "../../../core/cluster/queue-info.ts";
+import { awaitView } from "../await-view.ts";
+import { awaitIds } from "../issued-ids.ts";
 import {
   brokersOnly,
   type Lookup,
@@ -35,10 +35,10 @@ import {
   queueOf,
   toConfigureQueue,
   toListJobs,
-} from "../needs.js";
-import { toTouchCompanionGroup } from "../owner-permissions.js";
-import type { Routing } from "../routing.js";
-import { namesAuthors, withAuthors } from "./queue-authors.js";
+} from "../needs.ts";
+import { toTouchCompanionGroup } from "../owner-permissions.ts";
+import type { Routing } from "../routing.ts";
+import { namesAuthors, withAuthors } from "./queue-authors.ts";
 
 export type QueueCalls = ReturnType<typeof defineQueueCalls>;
 

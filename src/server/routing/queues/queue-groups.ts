@@ -1,21 +1,21 @@
 /** Creates, finds, describes and changes queue groups through any broker. */
 
-import { type CallContext, countdown } from "../../../base/call-context.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { compileFilter } from "../../../base/filters/compile-filter.js";
-import { normalFilter } from "../../../base/filters/filter.js";
-import type { NodeId } from "../../../base/ids.js";
-import { ABANDONED_BY_DEFAULT } from "../../../base/queues/abandonment-rules.js";
-import { queueSettingsAtLevel } from "../../../base/queues/queue-settings.js";
-import { featureRefusal, metadataBehind, queueNotFound, requireFeature } from "../../../base/refusals.js";
-import { sumReports } from "../../../core/broker/queues/queue-report.js";
-import type { QueueReport } from "../../../core/broker/queues/queues-port.js";
-import type { ConfigureQueue, QueueChange, QueueCommand, QueueGroupInfo } from "../../../core/cluster/queue-info.js";
-import { shownLeader } from "../../../core/cluster/shown-leader.js";
-import { awaitView } from "../await-view.js";
-import type { Routing } from "../routing.js";
-import { checkReady } from "../topics.js";
-import { allAnswered, askPartitions } from "./ask-partitions.js";
+import { type CallContext, countdown } from "../../../base/call-context.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { compileFilter } from "../../../base/filters/compile-filter.ts";
+import { normalFilter } from "../../../base/filters/filter.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { ABANDONED_BY_DEFAULT } from "../../../base/queues/abandonment-rules.ts";
+import { queueSettingsAtLevel } from "../../../base/queues/queue-settings.ts";
+import { featureRefusal, metadataBehind, queueNotFound, requireFeature } from "../../../base/refusals.ts";
+import { sumReports } from "../../../core/broker/queues/queue-report.ts";
+import type { QueueReport } from "../../../core/broker/queues/queues-port.ts";
+import type { ConfigureQueue, QueueChange, QueueCommand, QueueGroupInfo } from "../../../core/cluster/queue-info.ts";
+import { shownLeader } from "../../../core/cluster/shown-leader.ts";
+import { awaitView } from "../await-view.ts";
+import type { Routing } from "../routing.ts";
+import { checkReady } from "../topics.ts";
+import { allAnswered, askPartitions } from "./ask-partitions.ts";
 
 /** The maximum time that a request waits until this broker has applied a change. */
 const VISIBLE_MS_MAX = 2_000;

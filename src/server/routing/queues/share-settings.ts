@@ -1,12 +1,12 @@
 /** Reads and changes the settings of Kafka's share groups through any broker. */
 
-import { type CallContext, ownCall } from "../../../base/call-context.js";
-import { features } from "../../../base/feature-level.js";
-import { SHARE_DEFAULTS, type ShareSettings, type ShareSettingsChange } from "../../../base/queues/share-settings.js";
-import { metadataNotRead, requireFeature } from "../../../base/refusals.js";
-import type { Routing } from "../routing.js";
-import { checkReady } from "../topics.js";
-import { changeQueues } from "./queue-groups.js";
+import { type CallContext, ownCall } from "../../../base/call-context.ts";
+import { features } from "../../../base/feature-level.ts";
+import { SHARE_DEFAULTS, type ShareSettings, type ShareSettingsChange } from "../../../base/queues/share-settings.ts";
+import { metadataNotRead, requireFeature } from "../../../base/refusals.ts";
+import type { Routing } from "../routing.ts";
+import { checkReady } from "../topics.ts";
+import { changeQueues } from "./queue-groups.ts";
 
 /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
 export function checkShareLevel({ view }: Routing): void {

@@ -1,17 +1,17 @@
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
-import type { NodeId } from "../../../base/ids.js";
-import { onAbort } from "../../../base/on-abort.js";
-import { highestOf, type PrioritySet } from "../../../base/queues/priority-share.js";
-import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.js";
-import type { LeaseDelivery } from "../../../core/broker/queues/queues-port.js";
-import { type TakeTerms, takeJobs } from "../../../core/broker/queues/take-jobs.js";
-import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
-import { untilUnparked } from "../../../core/cluster/until-unparked.js";
-import { awaitView } from "../await-view.js";
-import type { Routing } from "../routing.js";
-import type { PeekRequest } from "./queue-calls.js";
-import { leadersOf } from "./queue-groups.js";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import { type CallContext, countdown, ownCall } from "../../../base/call-context.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { onAbort } from "../../../base/on-abort.ts";
+import { highestOf, type PrioritySet } from "../../../base/queues/priority-share.ts";
+import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.ts";
+import type { LeaseDelivery } from "../../../core/broker/queues/queues-port.ts";
+import { type TakeTerms, takeJobs } from "../../../core/broker/queues/take-jobs.ts";
+import type { QueueGroupInfo } from "../../../core/cluster/queue-info.ts";
+import { untilUnparked } from "../../../core/cluster/until-unparked.ts";
+import { awaitView } from "../await-view.ts";
+import type { Routing } from "../routing.ts";
+import type { PeekRequest } from "./queue-calls.ts";
+import { leadersOf } from "./queue-groups.ts";
 
 export interface TakeRequest extends TakeTerms {
   readonly waitMs: number;

@@ -1,8 +1,8 @@
-import type { Author } from "../../../base/access/authors.js";
-import type { SessionCall } from "../../security/session-call.js";
-import { UserPermissions } from "../../security/user-permissions.js";
-import type { Routing } from "../routing.js";
-import { ownSessionCall } from "./own-session-call.js";
+import type { Author } from "../../../base/access/authors.ts";
+import type { SessionCall } from "../../security/session-call.ts";
+import { UserPermissions } from "../../security/user-permissions.ts";
+import type { Routing } from "../routing.ts";
+import { ownSessionCall } from "./own-session-call.ts";
 
 /**
  * A call of the broker for a user who has left. Its `permissions` and `require` apply the rules that this broker has

@@ -1,12 +1,12 @@
 /** Reads topics continuously through any broker, for any protocol. The README of `follow/` has the design. */
-import { checkTopicName } from "../../../base/names.js";
-import { metadataBehind, partitionNotFound, topicNotFound } from "../../../base/refusals.js";
-import type { Position } from "../../../core/broker/data-plane-port.js";
-import type { ClusterView, TopicInfo, TopicPartition } from "../../../core/cluster/view.js";
-import type { SessionCall } from "../../security/session-call.js";
-import type { Routing } from "../routing.js";
-import { TopicReader, type TopicSelection, topicReplaced, toRead } from "./follow/topic-reader.js";
-import { checkRelayLevel } from "./relay-level.js";
+import { checkTopicName } from "../../../base/names.ts";
+import { metadataBehind, partitionNotFound, topicNotFound } from "../../../base/refusals.ts";
+import type { Position } from "../../../core/broker/data-plane-port.ts";
+import type { ClusterView, TopicInfo, TopicPartition } from "../../../core/cluster/view.ts";
+import type { SessionCall } from "../../security/session-call.ts";
+import type { Routing } from "../routing.ts";
+import { TopicReader, type TopicSelection, topicReplaced, toRead } from "./follow/topic-reader.ts";
+import { checkRelayLevel } from "./relay-level.ts";
 
 export type FollowTarget = TopicPartition & Omit<TopicSelection, "partitions" | "starts" | "from">;
 

@@ -1,6 +1,6 @@
-import { ownCall } from "../../../base/call-context.js";
-import { NO_QUOTA } from "../../security/quotas/call-quota.js";
-import type { CallAccess, SessionCall } from "../../security/session-call.js";
+import { ownCall } from "../../../base/call-context.ts";
+import { NO_QUOTA } from "../../security/quotas/call-quota.ts";
+import type { CallAccess, SessionCall } from "../../security/session-call.ts";
 
 const ALL_ALLOWED: CallAccess = {
   may: () => Promise.resolve(true),

@@ -1,7 +1,7 @@
-import { features } from "../../../base/feature-level.js";
-import { requireFeature } from "../../../base/refusals.js";
-import type { ClusterView } from "../../../core/cluster/view.js";
-import { checkReady } from "../topics.js";
+import { features } from "../../../base/feature-level.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import type { ClusterView } from "../../../core/cluster/view.ts";
+import { checkReady } from "../topics.ts";
 
 /**
  * Also applies if this broker leads all partitions at present, because a leader may move.

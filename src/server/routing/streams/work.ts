@@ -1,11 +1,11 @@
-import type { Permission } from "../../../base/access/access.js";
-import { queueSubscription } from "../../../base/connections/subscription-log.js";
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import { relayedWorkLimits } from "../../../base/limits.js";
-import { onAbort } from "../../../base/on-abort.js";
-import type { Timer } from "../../../base/ports.js";
-import { partitionNotFound, queueNotFound } from "../../../base/refusals.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
+import type { Permission } from "../../../base/access/access.ts";
+import { queueSubscription } from "../../../base/connections/subscription-log.ts";
+import { QuireError, toQuireError } from "../../../base/errors.ts";
+import { relayedWorkLimits } from "../../../base/limits.ts";
+import { onAbort } from "../../../base/on-abort.ts";
+import type { Timer } from "../../../base/ports.ts";
+import { partitionNotFound, queueNotFound } from "../../../base/refusals.ts";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
 import type {
   LeaseDelivery,
   LeasedOffsets,
@@ -13,17 +13,17 @@ import type {
   Settlement,
   Taker,
   Verdict,
-} from "../../../core/broker/queues/queues-port.js";
-import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
-import type { ViewChange } from "../../../core/cluster/view.js";
-import type { CallOutflow, SessionCall } from "../../security/session-call.js";
-import { toTouchCompanionGroup, toUseOwnedGroup } from "../owner-permissions.js";
-import { checkRelayLevel } from "./relay-level.js";
-import { HeldJobs } from "./work/held-jobs.js";
-import { type Answer, Settlements } from "./work/settlements.js";
-import type { WorkReport } from "./work/work-channel.js";
-import type { WorkLink } from "./work/work-link.js";
-import { WorkLinks, type WorkRouting } from "./work/work-links.js";
+} from "../../../core/broker/queues/queues-port.ts";
+import type { QueueGroupInfo } from "../../../core/cluster/queue-info.ts";
+import type { ViewChange } from "../../../core/cluster/view.ts";
+import type { CallOutflow, SessionCall } from "../../security/session-call.ts";
+import { toTouchCompanionGroup, toUseOwnedGroup } from "../owner-permissions.ts";
+import { checkRelayLevel } from "./relay-level.ts";
+import { HeldJobs } from "./work/held-jobs.ts";
+import { type Answer, Settlements } from "./work/settlements.ts";
+import type { WorkReport } from "./work/work-channel.ts";
+import type { WorkLink } from "./work/work-link.ts";
+import { WorkLinks, type WorkRouting } from "./work/work-links.ts";
 
 /**
  * A worker as its protocol presents it. It gets no more jobs than its `room`. `end` is called at most once, and nothing

@@ -1,23 +1,23 @@
 /** Writes records for a client of any protocol, through whichever broker the client is connected to. */
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import { writeLimits } from "../../../base/limits.js";
-import { checkTopicName } from "../../../base/names.js";
-import { onAbort } from "../../../base/on-abort.js";
-import { metadataNotRead, partitionNotFound, stranded, topicNotFound } from "../../../base/refusals.js";
-import { compactionOf } from "../../../base/topics/cleanup.js";
-import { isLarge } from "../../../base/topics/size-limits.js";
-import type { TopicInfo } from "../../../core/cluster/view.js";
-import { bytesOfRecords } from "../../security/quotas/bytes-of-records.js";
-import type { SessionCall } from "../../security/session-call.js";
-import { distributeRecords, randomPartition } from "../append.js";
-import { awaitView } from "../await-view.js";
-import { checkRecords, encodeBatches, invalidField, type PlainBatch, sizeLimitsFor } from "../encode-batch.js";
-import type { PartitionRecords, PlainRecord, WrittenRecords } from "../plain-record.js";
-import type { Routing } from "../routing.js";
-import { checkRelayLevel } from "./relay-level.js";
-import { PendingWrite, queuedPart } from "./write/pending-write.js";
-import { encodedPart } from "./write/shared-batch.js";
-import { type ChainLink, earlierWriteFailed, type WriteChain } from "./write/write-chain.js";
+import { QuireError, toQuireError } from "../../../base/errors.ts";
+import { writeLimits } from "../../../base/limits.ts";
+import { checkTopicName } from "../../../base/names.ts";
+import { onAbort } from "../../../base/on-abort.ts";
+import { metadataNotRead, partitionNotFound, stranded, topicNotFound } from "../../../base/refusals.ts";
+import { compactionOf } from "../../../base/topics/cleanup.ts";
+import { isLarge } from "../../../base/topics/size-limits.ts";
+import type { TopicInfo } from "../../../core/cluster/view.ts";
+import { bytesOfRecords } from "../../security/quotas/bytes-of-records.ts";
+import type { SessionCall } from "../../security/session-call.ts";
+import { distributeRecords, randomPartition } from "../append.ts";
+import { awaitView } from "../await-view.ts";
+import { checkRecords, encodeBatches, invalidField, type PlainBatch, sizeLimitsFor } from "../encode-batch.ts";
+import type { PartitionRecords, PlainRecord, WrittenRecords } from "../plain-record.ts";
+import type { Routing } from "../routing.ts";
+import { checkRelayLevel } from "./relay-level.ts";
+import { PendingWrite, queuedPart } from "./write/pending-write.ts";
+import { encodedPart } from "./write/shared-batch.ts";
+import { type ChainLink, earlierWriteFailed, type WriteChain } from "./write/write-chain.ts";
 
 export interface WriteOptions {
   /** Refuses the records with TOPIC_NOT_FOUND if the topic has another id when their turn comes. */

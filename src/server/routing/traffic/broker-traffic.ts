@@ -5,18 +5,18 @@
  * rest. Lag is computed from positions when somebody asks, so it grows for a reader that has stopped reading.
  */
 
-import { murmur2 } from "../../../base/algorithms/murmur2.js";
-import { features } from "../../../base/feature-level.js";
-import type { Clock } from "../../../base/ports.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced, scan } from "../../../base/scheduler/sliced.js";
-import { PARTY_COUNT, type PartyName, partyKey } from "../../../base/traffic/topic-traffic.js";
-import { onCluster } from "../needs.js";
-import type { AskBroker } from "../peers/peer-call.js";
-import type { Peers } from "../peers/peers.js";
-import { clientKey, PartyLog } from "./party-log.js";
-import { addPart, Largest, type PartyRow, Sums } from "./party-rows.js";
-import { groupSubject, type Tally, TrafficBook } from "./traffic-book.js";
+import { murmur2 } from "../../../base/algorithms/murmur2.ts";
+import { features } from "../../../base/feature-level.ts";
+import type { Clock } from "../../../base/ports.ts";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
+import { runSliced, type Sliced, scan } from "../../../base/scheduler/sliced.ts";
+import { PARTY_COUNT, type PartyName, partyKey } from "../../../base/traffic/topic-traffic.ts";
+import { onCluster } from "../needs.ts";
+import type { AskBroker } from "../peers/peer-call.ts";
+import type { Peers } from "../peers/peers.ts";
+import { clientKey, PartyLog } from "./party-log.ts";
+import { addPart, Largest, type PartyRow, Sums } from "./party-rows.ts";
+import { groupSubject, type Tally, TrafficBook } from "./traffic-book.ts";
 
 export interface TrafficQuery {
   readonly topic: string;

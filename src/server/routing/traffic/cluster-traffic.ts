@@ -4,15 +4,15 @@
  * If a report was cut, the brokers are asked again for the selected parties, so that their figures are whole.
  */
 
-import { groupBy } from "../../../base/algorithms/group-by.js";
-import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
-import { features, supports } from "../../../base/feature-level.js";
-import type { NodeId } from "../../../base/ids.js";
-import { connectionLimits } from "../../../base/limits.js";
-import { type PartyName, partyKey, type TopicParty } from "../../../base/traffic/topic-traffic.js";
-import type { Routing } from "../routing.js";
-import type { SideReport, TrafficQuery, TrafficReport } from "./broker-traffic.js";
-import { addPart, Largest, lagOf, type PartyRow, Sums } from "./party-rows.js";
+import { groupBy } from "../../../base/algorithms/group-by.ts";
+import { type CallContext, countdown, ownCall } from "../../../base/call-context.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { connectionLimits } from "../../../base/limits.ts";
+import { type PartyName, partyKey, type TopicParty } from "../../../base/traffic/topic-traffic.ts";
+import type { Routing } from "../routing.ts";
+import type { SideReport, TrafficQuery, TrafficReport } from "./broker-traffic.ts";
+import { addPart, Largest, lagOf, type PartyRow, Sums } from "./party-rows.ts";
 
 /** Asks the brokers in several rounds. One that has not answered is left out of the later ones. */
 export class TrafficReports {

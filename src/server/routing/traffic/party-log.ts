@@ -1,9 +1,9 @@
-import type { ConnectionSubscription } from "../../../base/connections/connection-description.js";
-import type { SubscriptionLog } from "../../../base/connections/subscription-log.js";
-import type { ScopedName } from "../../../base/queues/served-queue.js";
-import { type PartyName, partyKey, partyName } from "../../../base/traffic/topic-traffic.js";
-import type { ReaderLog, ReaderOptions } from "../../../base/traffic/traffic-log.js";
-import { groupSubject, type Positions, type Role, Tally, type TrafficBook } from "./traffic-book.js";
+import type { ConnectionSubscription } from "../../../base/connections/connection-description.ts";
+import type { SubscriptionLog } from "../../../base/connections/subscription-log.ts";
+import type { ScopedName } from "../../../base/queues/served-queue.ts";
+import { type PartyName, partyKey, partyName } from "../../../base/traffic/topic-traffic.ts";
+import type { ReaderLog, ReaderOptions } from "../../../base/traffic/traffic-log.ts";
+import { groupSubject, type Positions, type Role, Tally, type TrafficBook } from "./traffic-book.ts";
 
 const NOTHING = (): void => {};
 

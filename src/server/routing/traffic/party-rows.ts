@@ -1,5 +1,5 @@
 /** Adds up the figures of writers and readers, and selects the largest. Rows travel between brokers as JSON. */
-import { type PartyName, partyName, type TopicParty } from "../../../base/traffic/topic-traffic.js";
+import { type PartyName, partyName, type TopicParty } from "../../../base/traffic/topic-traffic.ts";
 
 /** What one source knows about a party. Null is unknown, and makes each sum unknown. */
 export interface PartyRow extends Partial<Pick<TopicParty, "lagMs" | "members" | "isPaused" | "isFiltered">> {

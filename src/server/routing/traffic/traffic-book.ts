@@ -7,10 +7,10 @@
  * The path of the records pays a few comparisons and an addition for each batch, or each message in MQTT. It reads no
  * clock: the timer of the connections begins each period, and a counter notices that at its next use.
  */
-import { connectionLimits } from "../../../base/limits.js";
-import type { Clock } from "../../../base/ports.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
-import { type PartyName, partyName } from "../../../base/traffic/topic-traffic.js";
+import { connectionLimits } from "../../../base/limits.ts";
+import type { Clock } from "../../../base/ports.ts";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
+import { type PartyName, partyName } from "../../../base/traffic/topic-traffic.ts";
 
 /** The subject of a `member` is its group, as `groupSubject` names it. All other subjects are topics. */
 export type Role = "writer" | "reader" | "worker" | "member";

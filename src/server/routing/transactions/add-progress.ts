@@ -1,21 +1,21 @@
-import type { CallContext } from "../../../base/call-context.js";
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import type { TransactionId } from "../../../base/transaction-id.js";
+import type { CallContext } from "../../../base/call-context.ts";
+import { QuireError, toQuireError } from "../../../base/errors.ts";
+import type { TransactionId } from "../../../base/transaction-id.ts";
 import type {
   Held,
   JobsProgress,
   OffsetProgress,
   TransactionRequest,
-} from "../../../core/broker/transactions/transactions-port.js";
-import type { GroupInfo } from "../../../core/cluster/group-info.js";
-import { groupNotEmpty } from "../../../core/cluster/metadata/group-change.js";
-import type { TopicPartition } from "../../../core/cluster/view.js";
-import { changeGroup } from "../change-group.js";
-import { newestGroup } from "../newest-group.js";
-import type { Routing } from "../routing.js";
-import { isMissing } from "../topic-lookup.js";
-import { checkReady, findTopic } from "../topics.js";
-import { askLeader, askLeaders } from "./ask-leaders.js";
+} from "../../../core/broker/transactions/transactions-port.ts";
+import type { GroupInfo } from "../../../core/cluster/group-info.ts";
+import { groupNotEmpty } from "../../../core/cluster/metadata/group-change.ts";
+import type { TopicPartition } from "../../../core/cluster/view.ts";
+import { changeGroup } from "../change-group.ts";
+import { newestGroup } from "../newest-group.ts";
+import type { Routing } from "../routing.ts";
+import { isMissing } from "../topic-lookup.ts";
+import { checkReady, findTopic } from "../topics.ts";
+import { askLeader, askLeaders } from "./ask-leaders.ts";
 
 export interface Progress {
   readonly offsets: readonly (OffsetProgress & TopicPartition)[];

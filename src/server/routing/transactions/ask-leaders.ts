@@ -1,19 +1,19 @@
 /** Brings requests about transactions to the leaders of their partitions. */
 
-import type { CallContext } from "../../../base/call-context.js";
-import { type QuireError, toQuireError, toRefusal } from "../../../base/errors.js";
-import type { NodeId } from "../../../base/ids.js";
-import { leaderUnknown } from "../../../base/refusals.js";
+import type { CallContext } from "../../../base/call-context.ts";
+import { type QuireError, toQuireError, toRefusal } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { leaderUnknown } from "../../../base/refusals.ts";
 import type {
   AskLeaders,
   RequestKind,
   TransactionAnswer,
   TransactionRequest,
-} from "../../../core/broker/transactions/transactions-port.js";
-import { fromOutcome, type Outcome, toOutcome } from "../peer-outcome.js";
-import { otherBroker } from "../remote-broker.js";
-import type { Routing } from "../routing.js";
-import { REQUESTS_PER_CALL } from "./transaction-calls.js";
+} from "../../../core/broker/transactions/transactions-port.ts";
+import { fromOutcome, type Outcome, toOutcome } from "../peer-outcome.ts";
+import { otherBroker } from "../remote-broker.ts";
+import type { Routing } from "../routing.ts";
+import { REQUESTS_PER_CALL } from "./transaction-calls.ts";
 
 type Asked<Kind extends RequestKind> = TransactionRequest<Kind> & { readonly kind: Kind };
 type Answers<Kind extends RequestKind> = Promise<TransactionAnswer<Kind> | QuireError>[];

@@ -1,6 +1,6 @@
-import type { CallContext } from "../../../base/call-context.js";
-import { COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.js";
-import type { Routing } from "../routing.js";
+import type { CallContext } from "../../../base/call-context.ts";
+import { COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.ts";
+import type { Routing } from "../routing.ts";
 
 /**
  * Creates the topic of the coordinators when a cluster has its first transaction.

@@ -1,16 +1,16 @@
-import type { CallContext } from "../../../base/call-context.js";
-import { QuireError } from "../../../base/errors.js";
-import type { NodeId } from "../../../base/ids.js";
-import { coordinatorOf } from "../../../base/topics/coordinator-topic.js";
-import { mergeTransactions } from "../../../core/broker/transactions/merge-transactions.js";
+import type { CallContext } from "../../../base/call-context.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { coordinatorOf } from "../../../base/topics/coordinator-topic.ts";
+import { mergeTransactions } from "../../../core/broker/transactions/merge-transactions.ts";
 import type {
   Registration,
   ReportedTransaction,
   TransactionReport,
-} from "../../../core/broker/transactions/transactions-port.js";
-import type { Routing } from "../routing.js";
-import { checkReady } from "../topics.js";
-import { askLeaders } from "./ask-leaders.js";
+} from "../../../core/broker/transactions/transactions-port.ts";
+import type { Routing } from "../routing.ts";
+import { checkReady } from "../topics.ts";
+import { askLeaders } from "./ask-leaders.ts";
 
 export interface ListedTransactions extends TransactionReport {
   readonly open: readonly (ReportedTransaction & Pick<Registration, "description" | "timeoutMs">)[];

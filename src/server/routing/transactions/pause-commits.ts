@@ -1,9 +1,9 @@
 /** Pauses the commits of all coordinators for a backup. */
-import type { CallContext } from "../../../base/call-context.js";
-import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.js";
-import type { Routing } from "../routing.js";
-import { askLeader } from "./ask-leaders.js";
-import { ensureCoordinators } from "./coordinators.js";
+import type { CallContext } from "../../../base/call-context.ts";
+import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.ts";
+import type { Routing } from "../routing.ts";
+import { askLeader } from "./ask-leaders.ts";
+import { ensureCoordinators } from "./coordinators.ts";
 
 const coordinators = Array.from({ length: COORDINATOR_PARTITIONS }, (_, partition) => ({
   topic: COORDINATOR_TOPIC,

@@ -1,13 +1,13 @@
 /** The requests about transactions that brokers send each other. */
 
-import type { Permission } from "../../../base/access/access.js";
-import { unreachable } from "../../../base/assert.js";
-import { features } from "../../../base/feature-level.js";
-import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.js";
-import type { TransactionRequest } from "../../../core/broker/transactions/transactions-port.js";
-import { defineInternalTopic } from "../internal-topics.js";
-import { asProducer, brokersOnly, type Lookup, onCluster, onQueue, queueOf } from "../needs.js";
-import type { Routing } from "../routing.js";
+import type { Permission } from "../../../base/access/access.ts";
+import { unreachable } from "../../../base/assert.ts";
+import { features } from "../../../base/feature-level.ts";
+import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.ts";
+import type { TransactionRequest } from "../../../core/broker/transactions/transactions-port.ts";
+import { defineInternalTopic } from "../internal-topics.ts";
+import { asProducer, brokersOnly, type Lookup, onCluster, onQueue, queueOf } from "../needs.ts";
+import type { Routing } from "../routing.ts";
 
 export type TransactionCalls = ReturnType<typeof defineTransactionCalls>;
 

@@ -1,15 +1,15 @@
 /** The steps of a transaction, through any broker. */
 
-import type { CallContext } from "../../../base/call-context.js";
-import type { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import type { Term } from "../../../base/ids.js";
-import { COORDINATOR_TOPIC, coordinatorOf } from "../../../base/topics/coordinator-topic.js";
-import type { Ending, NamedInstance, Registration } from "../../../core/broker/transactions/transactions-port.js";
-import type { ProducerInfo } from "../../../core/cluster/view.js";
-import type { Routing } from "../routing.js";
-import { askLeader } from "./ask-leaders.js";
-import { ensureCoordinators } from "./coordinators.js";
+import type { CallContext } from "../../../base/call-context.ts";
+import type { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { Term } from "../../../base/ids.ts";
+import { COORDINATOR_TOPIC, coordinatorOf } from "../../../base/topics/coordinator-topic.ts";
+import type { Ending, NamedInstance, Registration } from "../../../core/broker/transactions/transactions-port.ts";
+import type { ProducerInfo } from "../../../core/cluster/view.ts";
+import type { Routing } from "../routing.ts";
+import { askLeader } from "./ask-leaders.ts";
+import { ensureCoordinators } from "./coordinators.ts";
 
 /** Provides unused producer ids. */
 export interface IdSource {

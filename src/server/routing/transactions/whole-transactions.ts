@@ -1,13 +1,13 @@
-import { BROKER_OWNER } from "../../../base/access/producer-owner.js";
-import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import { limits, transactionLimits } from "../../../base/limits.js";
-import type { TransactionId } from "../../../base/transaction-id.js";
-import { append, appendEach } from "../append.js";
-import type { PartitionAppend, WrittenRecords } from "../plain-record.js";
-import type { Routing } from "../routing.js";
-import { addProgress, jobsLost, type Progress } from "./add-progress.js";
-import { endTransaction, type IdSource, isCommitRefused, registerProducer } from "./transaction-steps.js";
+import { BROKER_OWNER } from "../../../base/access/producer-owner.ts";
+import { type CallContext, countdown, ownCall } from "../../../base/call-context.ts";
+import { QuireError, toQuireError } from "../../../base/errors.ts";
+import { limits, transactionLimits } from "../../../base/limits.ts";
+import type { TransactionId } from "../../../base/transaction-id.ts";
+import { append, appendEach } from "../append.ts";
+import type { PartitionAppend, WrittenRecords } from "../plain-record.ts";
+import type { Routing } from "../routing.ts";
+import { addProgress, jobsLost, type Progress } from "./add-progress.ts";
+import { endTransaction, type IdSource, isCommitRefused, registerProducer } from "./transaction-steps.ts";
 
 interface IdleProducer extends TransactionId {
   readonly sinceMs: number;

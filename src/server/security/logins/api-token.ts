@@ -2,7 +2,7 @@
  * An API token is `quire_`, its id, `_` and 256 random bits. With so many bits, a fast hash without salt protects it.
  */
 import { createHash } from "node:crypto";
-import { secretBytes } from "../../../base/system-ports.js";
+import { secretBytes } from "../../../base/system-ports.ts";
 
 export const TOKEN_PREFIX = "quire_";
 const TOKEN = /^quire_([0-9a-f]{16})_[0-9a-f]{64}$/;

@@ -3,12 +3,12 @@
  * and administrators.
  */
 
-import { DEVICE_PREFIX } from "../../../base/access/access-names.js";
-import { hasConditions } from "../../../base/access/principals.js";
-import type { QuireError } from "../../../base/errors.js";
-import type { AccessView } from "../../../core/cluster/access-info.js";
-import { type CertificateCredentials, credentialsExpired, credentialsRefused, type Login } from "./login.js";
-import type { Identities } from "./stored-logins.js";
+import { DEVICE_PREFIX } from "../../../base/access/access-names.ts";
+import { hasConditions } from "../../../base/access/principals.ts";
+import type { QuireError } from "../../../base/errors.ts";
+import type { AccessView } from "../../../core/cluster/access-info.ts";
+import { type CertificateCredentials, credentialsExpired, credentialsRefused, type Login } from "./login.ts";
+import type { Identities } from "./stored-logins.ts";
 
 /**
  * A device has no stored user that could be deleted. A rule that denies it all operations on the cluster revokes its

@@ -1,5 +1,5 @@
-import { RecentMap } from "../../../base/algorithms/recent-map.js";
-import type { Clock } from "../../../base/ports.js";
+import { RecentMap } from "../../../base/algorithms/recent-map.ts";
+import type { Clock } from "../../../base/ports.ts";
 
 const KEYS_KEPT = 10_000;
 /** A few mistakes cause no delay. */

@@ -1,4 +1,4 @@
-import { QuireError } from "../../../base/errors.js";
+import { QuireError } from "../../../base/errors.ts";
 
 export interface FairQueueLimits {
   readonly runningMax: number;

@@ -1,8 +1,8 @@
 /** Downloads the public keys of an OpenID Connect provider (OpenID Connect Discovery 1.0, RFC 7517). */
 
 import type { JWK } from "jose";
-import { askProvider, discover, discoveryUrlOf, isProtected } from "../../../base/access/provider-requests.js";
-import { isJsonObject } from "../../../base/is-json-object.js";
+import { askProvider, discover, discoveryUrlOf, isProtected } from "../../../base/access/provider-requests.ts";
+import { isJsonObject } from "../../../base/is-json-object.ts";
 
 const KEYS_MAX = 100;
 

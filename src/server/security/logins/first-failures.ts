@@ -1,7 +1,7 @@
 /** Lets each user fail once from an address without delaying the other users behind it. */
 
-import { RecentMap } from "../../../base/algorithms/recent-map.js";
-import type { Clock } from "../../../base/ports.js";
+import { RecentMap } from "../../../base/algorithms/recent-map.ts";
+import type { Clock } from "../../../base/ports.ts";
 
 const SOURCES_KEPT = 10_000;
 const PAIRS_KEPT = 50_000;

@@ -1,6 +1,6 @@
-import { KIB } from "../../../base/limits.js";
-import { FairQueue } from "./fair-queue.js";
-import type { Credentials } from "./login.js";
+import { KIB } from "../../../base/limits.ts";
+import { FairQueue } from "./fair-queue.ts";
+import type { Credentials } from "./login.ts";
 
 /**
  * The checks of one source that pass at a time. Devices with the same password then share a check, and the limits of a

@@ -5,8 +5,8 @@
  */
 import { createHash, pbkdf2 } from "node:crypto";
 import { promisify } from "node:util";
-import { secretBytes } from "../../../base/system-ports.js";
-import { deriveVerifier, newParameters, parametersOf, type ScramParameters } from "./scram.js";
+import { secretBytes } from "../../../base/system-ports.ts";
+import { deriveVerifier, newParameters, parametersOf, type ScramParameters } from "./scram.ts";
 
 const SALT_BYTES = 4;
 const DIGEST_BYTES = { sha256: 32, sha512: 64 } as const;

@@ -1,7 +1,7 @@
-import { isJwtName, JWT_PREFIX } from "../../../base/access/access-names.js";
-import { isJsonObject } from "../../../base/is-json-object.js";
-import { accessLimits } from "../../../base/limits.js";
-import { credentialsRefused, type Login } from "./login.js";
+import { isJwtName, JWT_PREFIX } from "../../../base/access/access-names.ts";
+import { isJsonObject } from "../../../base/is-json-object.ts";
+import { accessLimits } from "../../../base/limits.ts";
+import { credentialsRefused, type Login } from "./login.ts";
 
 export interface ClaimNames {
   readonly userClaim: string;

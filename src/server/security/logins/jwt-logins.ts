@@ -1,14 +1,14 @@
 import type { JWK } from "jose";
-import { RecentMap } from "../../../base/algorithms/recent-map.js";
-import { QuireError } from "../../../base/errors.js";
-import type { Clock, Logger } from "../../../base/ports.js";
-import { hashOfToken } from "./api-token.js";
-import { FairQueue } from "./fair-queue.js";
-import type { KeySource } from "./fetch-provider-keys.js";
-import { type ClaimNames, identityOf } from "./jwt-claims.js";
-import { JwtVerifier, jwtExpired, type VerifiedJwt } from "./jwt-verifier.js";
-import { credentialsRefused, type Login } from "./login.js";
-import { KNOWN_KEYS_WAIT_MS, ProviderKeys } from "./provider-keys.js";
+import { RecentMap } from "../../../base/algorithms/recent-map.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { Clock, Logger } from "../../../base/ports.ts";
+import { hashOfToken } from "./api-token.ts";
+import { FairQueue } from "./fair-queue.ts";
+import type { KeySource } from "./fetch-provider-keys.ts";
+import { type ClaimNames, identityOf } from "./jwt-claims.ts";
+import { JwtVerifier, jwtExpired, type VerifiedJwt } from "./jwt-verifier.ts";
+import { credentialsRefused, type Login } from "./login.ts";
+import { KNOWN_KEYS_WAIT_MS, ProviderKeys } from "./provider-keys.ts";
 
 const JWTS_KEPT = 5_000;
 /** A login waits this long for a key that is not known, and is then told to try again. */

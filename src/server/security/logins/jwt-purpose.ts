@@ -4,8 +4,8 @@
  */
 
 import type { JWTPayload, JWTVerifyResult } from "jose";
-import { isJsonObject } from "../../../base/is-json-object.js";
-import { credentialsRefused } from "./login.js";
+import { isJsonObject } from "../../../base/is-json-object.ts";
+import { credentialsRefused } from "./login.ts";
 
 /**
  * The values of the header `typ` that name no purpose, and that of access tokens (RFC 9068). The prefix and the case do

@@ -1,8 +1,8 @@
 import type { CryptoKey, JWK, JWTPayload, JWTVerifyGetKey, JWTVerifyOptions, JWTVerifyResult, ResolvedKey } from "jose";
-import { ALGORITHMS, CLOCK_TOLERANCE_SECONDS, spellingsOf } from "../../../base/access/jwt-rules.js";
-import { QuireError } from "../../../base/errors.js";
-import { checkPurpose } from "./jwt-purpose.js";
-import { credentialsExpired, credentialsRefused } from "./login.js";
+import { ALGORITHMS, CLOCK_TOLERANCE_SECONDS, spellingsOf } from "../../../base/access/jwt-rules.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { checkPurpose } from "./jwt-purpose.ts";
+import { credentialsExpired, credentialsRefused } from "./login.ts";
 
 export interface JwtExpectation {
   readonly issuer: string;

@@ -1,4 +1,4 @@
-import { FairQueue } from "./fair-queue.js";
+import { FairQueue } from "./fair-queue.ts";
 
 /**
  * The queue for all uses of PBKDF2, by source address. Node's thread pool belongs to the process and has four threads,

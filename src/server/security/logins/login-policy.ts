@@ -1,9 +1,9 @@
 /** Which credentials a broker asks for and accepts, in any protocol. */
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import { accessLimits } from "../../../base/limits.js";
-import { idOfToken, TOKEN_PREFIX } from "./api-token.js";
-import { type Credentials, certificateOf, type LoginConnection } from "./login.js";
-import type { Logins } from "./logins.js";
+import { QuireError, toQuireError } from "../../../base/errors.ts";
+import { accessLimits } from "../../../base/limits.ts";
+import { idOfToken, TOKEN_PREFIX } from "./api-token.ts";
+import { type Credentials, certificateOf, type LoginConnection } from "./login.ts";
+import type { Logins } from "./logins.ts";
 
 export interface LoginPolicy {
   /** Undefined if `auth.mode` is off. */

@@ -1,10 +1,10 @@
-import type { CredentialKind } from "../../../base/access/access.js";
-import type { QuireError } from "../../../base/errors.js";
-import type { Metrics } from "../../../base/ports.js";
-import type { IdentityView } from "../../../core/cluster/access-info.js";
-import type { Audit } from "../audit.js";
-import { idOfToken } from "./api-token.js";
-import type { Credentials, Login, LoginConnection } from "./login.js";
+import type { CredentialKind } from "../../../base/access/access.ts";
+import type { QuireError } from "../../../base/errors.ts";
+import type { Metrics } from "../../../base/ports.ts";
+import type { IdentityView } from "../../../core/cluster/access-info.ts";
+import type { Audit } from "../audit.ts";
+import { idOfToken } from "./api-token.ts";
+import type { Credentials, Login, LoginConnection } from "./login.ts";
 
 /** A connection that uses more credentials, such as that of a proxy, logs in again with those that were forgotten. */
 const SEEN_MAX = 64;

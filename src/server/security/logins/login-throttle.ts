@@ -1,9 +1,9 @@
-import { RecentMap } from "../../../base/algorithms/recent-map.js";
-import { QuireError } from "../../../base/errors.js";
-import type { Clock } from "../../../base/ports.js";
-import { delay } from "../../../base/waiting.js";
-import { FailureCounts } from "./failure-counts.js";
-import { FirstFailures } from "./first-failures.js";
+import { RecentMap } from "../../../base/algorithms/recent-map.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { delay } from "../../../base/waiting.ts";
+import { FailureCounts } from "./failure-counts.ts";
+import { FirstFailures } from "./first-failures.ts";
 
 /** Delayed calls count towards the broker's limit of calls in progress, so strangers may occupy only a part of it. */
 const HELD_PER_SOURCE_MAX = 100;

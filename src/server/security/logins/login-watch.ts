@@ -1,8 +1,8 @@
-import type { QuireError } from "../../../base/errors.js";
-import type { Clock, Timer } from "../../../base/ports.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
-import type { Login } from "./login.js";
+import type { QuireError } from "../../../base/errors.ts";
+import type { Clock, Timer } from "../../../base/ports.ts";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
+import { runSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.ts";
+import type { Login } from "./login.ts";
 
 const PERIOD_MS = 1_000;
 

@@ -1,6 +1,6 @@
-import type { CredentialKind } from "../../../base/access/access.js";
-import type { Caller } from "../../../base/call-context.js";
-import { QuireError } from "../../../base/errors.js";
+import type { CredentialKind } from "../../../base/access/access.ts";
+import type { Caller } from "../../../base/call-context.ts";
+import { QuireError } from "../../../base/errors.ts";
 
 export interface PasswordCredentials {
   readonly kind: "password";

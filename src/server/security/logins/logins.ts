@@ -1,30 +1,30 @@
-import { unreachable } from "../../../base/assert.js";
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import type { Clock, ClusterTime, Logger, Metrics } from "../../../base/ports.js";
-import { metadataNotRead } from "../../../base/refusals.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
-import type { SetUser } from "../../../core/cluster/access-info.js";
-import type { ClusterView } from "../../../core/cluster/view.js";
-import type { Audit } from "../audit.js";
-import { DeviceLogin } from "./device-login.js";
-import { FleetQueue } from "./fleet-queue.js";
-import { JwtLogins, type JwtSettings } from "./jwt-logins.js";
+import { unreachable } from "../../../base/assert.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { Clock, ClusterTime, Logger, Metrics } from "../../../base/ports.ts";
+import { metadataNotRead } from "../../../base/refusals.ts";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
+import type { SetUser } from "../../../core/cluster/access-info.ts";
+import type { ClusterView } from "../../../core/cluster/view.ts";
+import type { Audit } from "../audit.ts";
+import { DeviceLogin } from "./device-login.ts";
+import { FleetQueue } from "./fleet-queue.ts";
+import { JwtLogins, type JwtSettings } from "./jwt-logins.ts";
 import {
   type Credentials,
   credentialsRefused,
   type Login,
   type LoginConnection,
   type PasswordCredentials,
-} from "./login.js";
-import { LoginReports } from "./login-reports.js";
-import { LoginThrottle, quickQueueOf } from "./login-throttle.js";
-import { LoginWatch } from "./login-watch.js";
-import { NowSuspected, PasswordLogins } from "./password-logins.js";
-import { verifiersFor } from "./password-verifiers.js";
-import type { ScramParameters } from "./scram.js";
-import { sourceOf } from "./source-of.js";
-import { accessKeyLogin, certificateLogin, type Identities, passwordKey, tokenLogin } from "./stored-logins.js";
+} from "./login.ts";
+import { LoginReports } from "./login-reports.ts";
+import { LoginThrottle, quickQueueOf } from "./login-throttle.ts";
+import { LoginWatch } from "./login-watch.ts";
+import { NowSuspected, PasswordLogins } from "./password-logins.ts";
+import { verifiersFor } from "./password-verifiers.ts";
+import type { ScramParameters } from "./scram.ts";
+import { sourceOf } from "./source-of.ts";
+import { accessKeyLogin, certificateLogin, type Identities, passwordKey, tokenLogin } from "./stored-logins.ts";
 
 export interface LoginsOptions {
   readonly view: Pick<ClusterView, "self" | "ready" | "access" | "featureLevel">;

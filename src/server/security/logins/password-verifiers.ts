@@ -1,8 +1,8 @@
-import type { PasswordVerifiers, StoredPassword } from "../../../core/cluster/access-info.js";
-import { keyDerivations } from "./key-derivations.js";
-import { isSameSecret } from "./same-secret.js";
-import { deriveVerifier, newParameters, parametersOf } from "./scram.js";
-import { sourceOf } from "./source-of.js";
+import type { PasswordVerifiers, StoredPassword } from "../../../core/cluster/access-info.ts";
+import { keyDerivations } from "./key-derivations.ts";
+import { isSameSecret } from "./same-secret.ts";
+import { deriveVerifier, newParameters, parametersOf } from "./scram.ts";
+import { sourceOf } from "./source-of.ts";
 
 export interface PasswordChange {
   readonly password: string;

@@ -1,7 +1,7 @@
 import type { JWK } from "jose";
-import type { Clock, Logger } from "../../../base/ports.js";
-import { delay } from "../../../base/waiting.js";
-import { fetchProviderKeys, type KeySource } from "./fetch-provider-keys.js";
+import type { Clock, Logger } from "../../../base/ports.ts";
+import { delay } from "../../../base/waiting.ts";
+import { fetchProviderKeys, type KeySource } from "./fetch-provider-keys.ts";
 
 /** Keys in use are fetched again after this time, so that a withdrawn key stops working. */
 const FRESH_MS = 300_000;

@@ -4,9 +4,9 @@
  */
 import { createHash, createHmac, pbkdf2 } from "node:crypto";
 import { promisify } from "node:util";
-import { assert } from "../../../base/assert.js";
-import { secretBytes } from "../../../base/system-ports.js";
-import { isSameSecret } from "./same-secret.js";
+import { assert } from "../../../base/assert.ts";
+import { secretBytes } from "../../../base/system-ports.ts";
+import { isSameSecret } from "./same-secret.ts";
 
 /** Kafka's clients accept 4,096 to 16,384 iterations. */
 const ITERATIONS = 16_384;

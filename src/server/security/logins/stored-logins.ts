@@ -2,17 +2,17 @@
  * Compares credentials with the users in this broker's copy of the metadata. A login refers to ids and not to names, so
  * a user that is deleted and created again does not inherit it.
  */
-import { JWT_PREFIX } from "../../../base/access/access-names.js";
-import type { IdentityView, StoredPassword, StoredToken } from "../../../core/cluster/access-info.js";
-import { hashOfToken, idOfToken } from "./api-token.js";
+import { JWT_PREFIX } from "../../../base/access/access-names.ts";
+import type { IdentityView, StoredPassword, StoredToken } from "../../../core/cluster/access-info.ts";
+import { hashOfToken, idOfToken } from "./api-token.ts";
 import {
   type CertificateCredentials,
   credentialsExpired,
   credentialsRefused,
   type Login,
   type SignedCredentials,
-} from "./login.js";
-import { isSameSecret } from "./same-secret.js";
+} from "./login.ts";
+import { isSameSecret } from "./same-secret.ts";
 
 /**
  * Most RocketMQ clients sign their local time and mark it as UTC. Time zones reach from UTC−12 to UTC+14, and a clock

@@ -1,8 +1,8 @@
-import type { Quota } from "../../../base/access/access.js";
-import type { Clock } from "../../../base/ports.js";
-import type { AccessView } from "../../../core/cluster/access-info.js";
-import type { Client, Rate } from "./precedence.js";
-import { RateBucket } from "./rate-bucket.js";
+import type { Quota } from "../../../base/access/access.ts";
+import type { Clock } from "../../../base/ports.ts";
+import type { AccessView } from "../../../core/cluster/access-info.ts";
+import type { Client, Rate } from "./precedence.ts";
+import { RateBucket } from "./rate-bucket.ts";
 
 /**
  * The maximum number of client ids with an account of their own under quotas for each client id: on a broker, and of

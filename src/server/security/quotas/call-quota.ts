@@ -1,9 +1,9 @@
-import type { Throttle } from "../../../base/access/access.js";
-import { onAbort } from "../../../base/on-abort.js";
-import type { CallOutflow, CallQuota } from "../session-call.js";
-import type { Meter, Usage } from "./meter.js";
-import { Outflow } from "./outflow.js";
-import type { WaitingRoom } from "./waiting-room.js";
+import type { Throttle } from "../../../base/access/access.ts";
+import { onAbort } from "../../../base/on-abort.ts";
+import type { CallOutflow, CallQuota } from "../session-call.ts";
+import type { Meter, Usage } from "./meter.ts";
+import { Outflow } from "./outflow.ts";
+import type { WaitingRoom } from "./waiting-room.ts";
 
 export interface TurnOptions {
   /** Ends the wait. */

@@ -1,6 +1,6 @@
-import type { Account } from "./accounts.js";
-import type { Meter } from "./meter.js";
-import type { Excess } from "./quota-reports.js";
+import type { Account } from "./accounts.ts";
+import type { Meter } from "./meter.ts";
+import type { Excess } from "./quota-reports.ts";
 
 /** Each call on a connection can name another client id. The connection counts for the most recent ones. */
 const ACCOUNTS_PER_CONNECTION_MAX = 32;

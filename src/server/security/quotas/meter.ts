@@ -1,9 +1,9 @@
-import type { Quota } from "../../../base/access/access.js";
-import type { Clock } from "../../../base/ports.js";
-import type { AccessView } from "../../../core/cluster/access-info.js";
-import type { Account, Accounts } from "./accounts.js";
-import { type Client, enforcingQuotas, LIMITS, matchingQuotas, type Rate } from "./precedence.js";
-import type { RateBucket } from "./rate-bucket.js";
+import type { Quota } from "../../../base/access/access.ts";
+import type { Clock } from "../../../base/ports.ts";
+import type { AccessView } from "../../../core/cluster/access-info.ts";
+import type { Account, Accounts } from "./accounts.ts";
+import { type Client, enforcingQuotas, LIMITS, matchingQuotas, type Rate } from "./precedence.ts";
+import type { RateBucket } from "./rate-bucket.ts";
 
 /**
  * The amounts that a piece of work uses. With the amount 0, it waits for the debt of that rate, and its use is counted

@@ -1,6 +1,6 @@
-import type { Throttle } from "../../../base/access/access.js";
-import type { Meter } from "./meter.js";
-import type { WaitingRoom } from "./waiting-room.js";
+import type { Throttle } from "../../../base/access/access.ts";
+import type { Meter } from "./meter.ts";
+import type { WaitingRoom } from "./waiting-room.ts";
 
 export interface OutflowEvents {
   throttled(throttle: Throttle): void;

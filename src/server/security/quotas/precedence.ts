@@ -1,6 +1,6 @@
 /** Decides which quotas apply to a client. */
-import type { Quota } from "../../../base/access/access.js";
-import type { AccessView } from "../../../core/cluster/access-info.js";
+import type { Quota } from "../../../base/access/access.ts";
+import type { AccessView } from "../../../core/cluster/access-info.ts";
 
 /** The limits of a quota, with their names in the protocol. */
 export const LIMIT_NAMES = {

@@ -1,9 +1,9 @@
-import type { CallContext } from "../../../base/call-context.js";
-import { QuireError } from "../../../base/errors.js";
-import { limits } from "../../../base/limits.js";
-import type { Clock } from "../../../base/ports.js";
-import { delay } from "../../../base/waiting.js";
-import { RateBucket } from "./rate-bucket.js";
+import type { CallContext } from "../../../base/call-context.ts";
+import { QuireError } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
+import type { Clock } from "../../../base/ports.ts";
+import { delay } from "../../../base/waiting.ts";
+import { RateBucket } from "./rate-bucket.ts";
 
 /** A request that would wait longer is refused, which bounds the requests that wait. */
 const WAIT_MS_MAX = 1_000;

@@ -1,7 +1,7 @@
-import type { Quota, Throttle } from "../../../base/access/access.js";
-import { QuireError } from "../../../base/errors.js";
-import type { Clock, Logger, Metrics } from "../../../base/ports.js";
-import { type Client, LIMIT_NAMES, type Limit } from "./precedence.js";
+import type { Quota, Throttle } from "../../../base/access/access.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { Clock, Logger, Metrics } from "../../../base/ports.ts";
+import { type Client, LIMIT_NAMES, type Limit } from "./precedence.ts";
 
 /** In each period, the log has one line for each client and limit, and at most this many lines. */
 const LOG_PERIOD_MS = 60_000;

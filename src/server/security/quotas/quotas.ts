@@ -1,12 +1,12 @@
-import type { Clock, Logger, Metrics } from "../../../base/ports.js";
-import type { AccessView } from "../../../core/cluster/access-info.js";
-import { Accounts } from "./accounts.js";
-import { ConnectionCounts, type CountedConnection } from "./connection-counts.js";
-import { Meter, type MeterParts } from "./meter.js";
-import type { Client } from "./precedence.js";
-import { QuotaReports, throttleOf } from "./quota-reports.js";
-import { SharedUse, type Sharing } from "./shared-use.js";
-import { type Waiter, WaitingRoom } from "./waiting-room.js";
+import type { Clock, Logger, Metrics } from "../../../base/ports.ts";
+import type { AccessView } from "../../../core/cluster/access-info.ts";
+import { Accounts } from "./accounts.ts";
+import { ConnectionCounts, type CountedConnection } from "./connection-counts.ts";
+import { Meter, type MeterParts } from "./meter.ts";
+import type { Client } from "./precedence.ts";
+import { QuotaReports, throttleOf } from "./quota-reports.ts";
+import { SharedUse, type Sharing } from "./shared-use.ts";
+import { type Waiter, WaitingRoom } from "./waiting-room.ts";
 
 export interface QuotasOptions {
   readonly access: Pick<AccessView, "quota" | "quotaCount" | "watch">;

@@ -1,8 +1,8 @@
-import type { Quota } from "../../../base/access/access.js";
-import type { Clock } from "../../../base/ports.js";
-import type { AccessView } from "../../../core/cluster/access-info.js";
-import type { Account, Accounts } from "./accounts.js";
-import type { Rate } from "./precedence.js";
+import type { Quota } from "../../../base/access/access.ts";
+import type { Clock } from "../../../base/ports.ts";
+import type { AccessView } from "../../../core/cluster/access-info.ts";
+import type { Account, Accounts } from "./accounts.ts";
+import type { Rate } from "./precedence.ts";
 
 const REPORT_MS = 100;
 /** Unchanged connections are reported again after this time, for a broker that has just started. */

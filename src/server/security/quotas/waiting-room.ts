@@ -1,11 +1,11 @@
-import type { Throttle } from "../../../base/access/access.js";
-import type { QuireError } from "../../../base/errors.js";
-import { MIB } from "../../../base/limits.js";
-import type { Clock, Timer } from "../../../base/ports.js";
-import type { Account } from "./accounts.js";
-import type { Meter, Usage } from "./meter.js";
-import { type Excess, type QuotaReports, throttleOf } from "./quota-reports.js";
-import type { RateBucket } from "./rate-bucket.js";
+import type { Throttle } from "../../../base/access/access.ts";
+import type { QuireError } from "../../../base/errors.ts";
+import { MIB } from "../../../base/limits.ts";
+import type { Clock, Timer } from "../../../base/ports.ts";
+import type { Account } from "./accounts.ts";
+import type { Meter, Usage } from "./meter.ts";
+import { type Excess, type QuotaReports, throttleOf } from "./quota-reports.ts";
+import type { RateBucket } from "./rate-bucket.ts";
 
 export const WAITING_CALLS_PER_ACCOUNT_MAX = 500;
 /** The maximum size of the records in all waiting calls. */

@@ -1,13 +1,13 @@
-import type { NodeId } from "../../../base/ids.js";
-import type { Clock, Timer } from "../../../base/ports.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
-import { runSliced } from "../../../base/scheduler/sliced.js";
-import { delay } from "../../../base/waiting.js";
-import type { ClusterView } from "../../../core/cluster/view.js";
-import type { HistoryQuery, SubjectValues } from "../../../core/links/broker-report.js";
-import type { Snapshot } from "../snapshot.js";
-import type { History } from "./history.js";
-import { COARSE, FINE, stepsUntil } from "./subject-history.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Clock, Timer } from "../../../base/ports.ts";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
+import { runSliced } from "../../../base/scheduler/sliced.ts";
+import { delay } from "../../../base/waiting.ts";
+import type { ClusterView } from "../../../core/cluster/view.ts";
+import type { HistoryQuery, SubjectValues } from "../../../core/links/broker-report.ts";
+import type { Snapshot } from "../snapshot.ts";
+import type { History } from "./history.ts";
+import { COARSE, FINE, stepsUntil } from "./subject-history.ts";
 
 export interface HistoryRecorderOptions {
   readonly history: History;

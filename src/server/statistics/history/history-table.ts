@@ -1,7 +1,7 @@
-import { filterSliced, type Sliced, scan } from "../../../base/scheduler/sliced.js";
-import { sortSliced } from "../../../base/scheduler/sort-sliced.js";
-import { FINE, SubjectHistory } from "./subject-history.js";
-import type { SubjectKind } from "./subjects.js";
+import { filterSliced, type Sliced, scan } from "../../../base/scheduler/sliced.ts";
+import { sortSliced } from "../../../base/scheduler/sort-sliced.ts";
+import { FINE, SubjectHistory } from "./subject-history.ts";
+import type { SubjectKind } from "./subjects.ts";
 
 /** A subject that has a history. */
 interface Kept {

@@ -1,10 +1,10 @@
-import type { Sliced } from "../../../base/scheduler/sliced.js";
-import type { HistoryQuery, SubjectValues } from "../../../core/links/broker-report.js";
-import { type GroupProgress, progressOf } from "../group-progress.js";
-import type { Snapshot } from "../snapshot.js";
-import { HistoryTable } from "./history-table.js";
-import { COARSE, FINE, type Resolution, stepsUntil } from "./subject-history.js";
-import { type GroupName, groupSubject, type Subject, subjectKinds } from "./subjects.js";
+import type { Sliced } from "../../../base/scheduler/sliced.ts";
+import type { HistoryQuery, SubjectValues } from "../../../core/links/broker-report.ts";
+import { type GroupProgress, progressOf } from "../group-progress.ts";
+import type { Snapshot } from "../snapshot.ts";
+import { HistoryTable } from "./history-table.ts";
+import { COARSE, FINE, type Resolution, stepsUntil } from "./subject-history.ts";
+import { type GroupName, groupSubject, type Subject, subjectKinds } from "./subjects.ts";
 
 /** How a subject has changed. */
 export interface Series {

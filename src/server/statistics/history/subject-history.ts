@@ -1,4 +1,4 @@
-import { StepRing } from "./step-ring.js";
+import { StepRing } from "./step-ring.ts";
 
 /** The length and number of the steps that a history keeps. */
 export interface Resolution {

@@ -1,15 +1,15 @@
 /** The subjects that have a history: the cluster, its brokers, topics, consumer groups and queue groups. */
-import type { NodeId } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import type { GroupInfo } from "../../../core/cluster/group-info.js";
-import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
-import type { TopicInfo } from "../../../core/cluster/view.js";
-import type { Traffic } from "../../../core/links/broker-report.js";
-import { KAFKA_BEGUN_AFTER } from "../group-facts.js";
-import type { GroupProgress } from "../group-progress.js";
-import type { QueueProgress } from "../queue-progress.js";
-import type { BrokerState, Snapshot, TopicState } from "../snapshot.js";
-import { bytesOfTraffic } from "../traffic.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import type { GroupInfo } from "../../../core/cluster/group-info.ts";
+import type { QueueGroupInfo } from "../../../core/cluster/queue-info.ts";
+import type { TopicInfo } from "../../../core/cluster/view.ts";
+import type { Traffic } from "../../../core/links/broker-report.ts";
+import { KAFKA_BEGUN_AFTER } from "../group-facts.ts";
+import type { GroupProgress } from "../group-progress.ts";
+import type { QueueProgress } from "../queue-progress.ts";
+import type { BrokerState, Snapshot, TopicState } from "../snapshot.ts";
+import { bytesOfTraffic } from "../traffic.ts";
 
 /** Says which values of the subjects of one kind are recorded. `State` is the present state of a subject. */
 export interface SubjectKind<State> {

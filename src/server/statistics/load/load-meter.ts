@@ -1,9 +1,9 @@
-import { Busiest, type LoadRates, SOURCES_MAX } from "../../../base/load/busiest.js";
-import type { LoadClient, LoadSource } from "../../../base/load/load-source.js";
-import type { Clock, Timer } from "../../../base/ports.js";
-import type { Lane, Scheduler } from "../../../base/scheduler/scheduler.js";
-import { delay } from "../../../base/waiting.js";
-import { backgroundAccounts, clientAccounts, LoadSample, type NamedAccount } from "./load-sample.js";
+import { Busiest, type LoadRates, SOURCES_MAX } from "../../../base/load/busiest.ts";
+import type { LoadClient, LoadSource } from "../../../base/load/load-source.ts";
+import type { Clock, Timer } from "../../../base/ports.ts";
+import type { Lane, Scheduler } from "../../../base/scheduler/scheduler.ts";
+import { delay } from "../../../base/waiting.ts";
+import { backgroundAccounts, clientAccounts, LoadSample, type NamedAccount } from "./load-sample.ts";
 
 export interface LoadMeterOptions {
   readonly scheduler: Pick<Scheduler, "loads">;

@@ -1,8 +1,8 @@
-import { isConnectionId } from "../../../base/connections/connection-id.js";
-import type { LoadRates } from "../../../base/load/busiest.js";
-import type { LoadSource } from "../../../base/load/load-source.js";
-import type { Load } from "../../../base/scheduler/account.js";
-import type { Loads } from "../../../base/scheduler/scheduler.js";
+import { isConnectionId } from "../../../base/connections/connection-id.ts";
+import type { LoadRates } from "../../../base/load/busiest.ts";
+import type { LoadSource } from "../../../base/load/load-source.ts";
+import type { Load } from "../../../base/scheduler/account.ts";
+import type { Loads } from "../../../base/scheduler/scheduler.ts";
 
 /** One account of the scheduler. */
 export interface NamedAccount extends Pick<LoadSource, "kind" | "name"> {

@@ -1,9 +1,9 @@
-import { Busiest, type LoadRates, weightOf } from "../../../base/load/busiest.js";
-import { shownUser } from "../../../base/load/load-source.js";
-import type { Clock, Metrics } from "../../../base/ports.js";
-import type { Load } from "../../../base/scheduler/account.js";
-import type { Lane, Scheduler } from "../../../base/scheduler/scheduler.js";
-import { backgroundAccounts, clientAccounts, LoadSample, type NamedAccount } from "./load-sample.js";
+import { Busiest, type LoadRates, weightOf } from "../../../base/load/busiest.ts";
+import { shownUser } from "../../../base/load/load-source.ts";
+import type { Clock, Metrics } from "../../../base/ports.ts";
+import type { Load } from "../../../base/scheduler/account.ts";
+import type { Lane, Scheduler } from "../../../base/scheduler/scheduler.ts";
+import { backgroundAccounts, clientAccounts, LoadSample, type NamedAccount } from "./load-sample.ts";
 
 export interface LoadSeriesOptions {
   readonly scheduler: Pick<Scheduler, "loads">;

@@ -1,17 +1,17 @@
 /** Collects the input of the planner: the placement from the cluster view, and the sizes from the statistics. */
 
-import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
-import type { Lane } from "../../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced } from "../../../base/scheduler/sliced.js";
-import { allTopics } from "../../../core/cluster/all-topics.js";
-import type { BalanceInput, BalancePartition } from "../../../core/cluster/balance/balance-types.js";
-import { type DiskLimits, roomBytesOf } from "../../../core/cluster/balance/disk-limits.js";
-import { brokersPerMachine, machineOf } from "../../../core/cluster/failure-domains.js";
-import { shownLeader } from "../../../core/cluster/shown-leader.js";
-import type { ClusterView } from "../../../core/cluster/view.js";
-import type { PartitionReport } from "../../../core/links/broker-report.js";
-import type { Snapshot, TopicState } from "../snapshot.js";
-import type { Statistics } from "../statistics.js";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
+import type { Lane } from "../../../base/scheduler/scheduler.ts";
+import { runSliced, type Sliced } from "../../../base/scheduler/sliced.ts";
+import { allTopics } from "../../../core/cluster/all-topics.ts";
+import type { BalanceInput, BalancePartition } from "../../../core/cluster/balance/balance-types.ts";
+import { type DiskLimits, roomBytesOf } from "../../../core/cluster/balance/disk-limits.ts";
+import { brokersPerMachine, machineOf } from "../../../core/cluster/failure-domains.ts";
+import { shownLeader } from "../../../core/cluster/shown-leader.ts";
+import type { ClusterView } from "../../../core/cluster/view.ts";
+import type { PartitionReport } from "../../../core/links/broker-report.ts";
+import type { Snapshot, TopicState } from "../snapshot.ts";
+import type { Statistics } from "../statistics.ts";
 
 export interface MeasureOptions {
   readonly view: ClusterView;

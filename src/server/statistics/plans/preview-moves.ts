@@ -1,20 +1,20 @@
 /** Tells an operator what a change would move, before it starts. */
 
-import { sumOf } from "../../../base/algorithms/sum-of.js";
-import { unreachable } from "../../../base/assert.js";
-import type { NodeId } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import { runSliced } from "../../../base/scheduler/sliced.js";
-import { plural } from "../../../base/text/format.js";
-import type { PlannedMove } from "../../../core/cluster/balance/balance-types.js";
-import type { Work } from "../../../core/cluster/balance/estimate-duration.js";
-import { planBalance } from "../../../core/cluster/balance/plan-balance.js";
-import { countMachines } from "../../../core/cluster/failure-domains.js";
-import { isLost } from "../../../core/cluster/lost-broker.js";
-import type { MoveRequest } from "../../../core/cluster/move-info.js";
-import { countDomainLosses } from "../../../core/cluster/moves/plan-evacuation.js";
-import { shownLeader } from "../../../core/cluster/shown-leader.js";
-import { type MeasuredCluster, type MeasureOptions, measureCluster } from "./measure-cluster.js";
+import { sumOf } from "../../../base/algorithms/sum-of.ts";
+import { unreachable } from "../../../base/assert.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import { runSliced } from "../../../base/scheduler/sliced.ts";
+import { plural } from "../../../base/text/format.ts";
+import type { PlannedMove } from "../../../core/cluster/balance/balance-types.ts";
+import type { Work } from "../../../core/cluster/balance/estimate-duration.ts";
+import { planBalance } from "../../../core/cluster/balance/plan-balance.ts";
+import { countMachines } from "../../../core/cluster/failure-domains.ts";
+import { isLost } from "../../../core/cluster/lost-broker.ts";
+import type { MoveRequest } from "../../../core/cluster/move-info.ts";
+import { countDomainLosses } from "../../../core/cluster/moves/plan-evacuation.ts";
+import { shownLeader } from "../../../core/cluster/shown-leader.ts";
+import { type MeasuredCluster, type MeasureOptions, measureCluster } from "./measure-cluster.ts";
 
 export type PreviewGoal =
   | { readonly kind: "rebalance" }

@@ -1,7 +1,7 @@
-import { toRefusal } from "../../../base/errors.js";
-import type { Clock } from "../../../base/ports.js";
-import type { Backlog } from "../../../core/broker/group-offsets/backlog.js";
-import { type GroupFacts, groupKeyOf } from "../group-facts.js";
+import { toRefusal } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports.ts";
+import type { Backlog } from "../../../core/broker/group-offsets/backlog.ts";
+import { type GroupFacts, groupKeyOf } from "../group-facts.ts";
 
 export type ExamineBacklog = (group: Pick<GroupFacts, "name" | "kafka">) => Promise<Backlog | undefined>;
 

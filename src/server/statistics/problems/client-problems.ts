@@ -1,6 +1,6 @@
-import { capitalized } from "../../../base/text/capitalized.js";
-import type { Findings } from "./findings.js";
-import type { Problem } from "./problem.js";
+import { capitalized } from "../../../base/text/capitalized.ts";
+import type { Findings } from "./findings.ts";
+import type { Problem } from "./problem.ts";
 
 /** Finds the clients that repeat a refused request without end. Several brokers may report the same one. */
 export function* clientProblems({ now, seen }: Findings): Iterable<Problem> {

@@ -1,10 +1,10 @@
-import { plural } from "../../../base/text/format.js";
-import { isLost } from "../../../core/cluster/lost-broker.js";
-import type { Loss } from "../placements.js";
-import type { BrokerState, Snapshot } from "../snapshot.js";
-import { type Findings, hasJustStarted } from "./findings.js";
-import type { Problem } from "./problem.js";
-import { topicArguments, topicsTitle } from "./topic-names.js";
+import { plural } from "../../../base/text/format.ts";
+import { isLost } from "../../../core/cluster/lost-broker.ts";
+import type { Loss } from "../placements.ts";
+import type { BrokerState, Snapshot } from "../snapshot.ts";
+import { type Findings, hasJustStarted } from "./findings.ts";
+import type { Problem } from "./problem.ts";
+import { topicArguments, topicsTitle } from "./topic-names.ts";
 
 /** Elections take up to a few seconds, for example after a topic was created or a broker has died. */
 const ELECTION_MS = 5_000;

@@ -1,13 +1,13 @@
-import { describeDisk } from "../../../base/cluster/disk-health.js";
-import { type Sliced, scan } from "../../../base/scheduler/sliced.js";
-import { capitalized } from "../../../base/text/capitalized.js";
-import { formatBytes, formatDuration, plural } from "../../../base/text/format.js";
-import type { BrokerReport } from "../../../core/links/broker-report.js";
-import type { BrokerState, Snapshot } from "../snapshot.js";
-import type { Findings } from "./findings.js";
-import type { Problem } from "./problem.js";
-import { freeSpace, stopGrowth } from "./retention-advice.js";
-import { topicArguments, topicTitle } from "./topic-names.js";
+import { describeDisk } from "../../../base/cluster/disk-health.ts";
+import { type Sliced, scan } from "../../../base/scheduler/sliced.ts";
+import { capitalized } from "../../../base/text/capitalized.ts";
+import { formatBytes, formatDuration, plural } from "../../../base/text/format.ts";
+import type { BrokerReport } from "../../../core/links/broker-report.ts";
+import type { BrokerState, Snapshot } from "../snapshot.ts";
+import type { Findings } from "./findings.ts";
+import type { Problem } from "./problem.ts";
+import { freeSpace, stopGrowth } from "./retention-advice.ts";
+import { topicArguments, topicTitle } from "./topic-names.ts";
 
 const SOON_MS = 24 * 3_600_000;
 /**

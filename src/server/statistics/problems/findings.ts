@@ -1,9 +1,9 @@
-import type { BrokerReport } from "../../../core/links/broker-report.js";
-import type { DisplayNames } from "../display-names.js";
-import type { Snapshot } from "../snapshot.js";
-import type { Backlogs } from "./backlogs.js";
-import type { Problem } from "./problem.js";
-import type { Sightings } from "./sightings.js";
+import type { BrokerReport } from "../../../core/links/broker-report.ts";
+import type { DisplayNames } from "../display-names.ts";
+import type { Snapshot } from "../snapshot.ts";
+import type { Backlogs } from "./backlogs.ts";
+import type { Problem } from "./problem.ts";
+import type { Sightings } from "./sightings.ts";
 
 /** What problems are derived from. */
 export interface Findings {

@@ -1,7 +1,7 @@
-import { formatCount, formatDuration, plural } from "../../../base/text/format.js";
-import { lastOperand } from "../../../base/text/shell-word.js";
-import { descendantsOf } from "../../../base/topics/growth.js";
-import { groupKeyOf, readsWithoutOwners } from "../group-facts.js";
+import { formatCount, formatDuration, plural } from "../../../base/text/format.ts";
+import { lastOperand } from "../../../base/text/shell-word.ts";
+import { descendantsOf } from "../../../base/topics/growth.ts";
+import { groupKeyOf, readsWithoutOwners } from "../group-facts.ts";
 import {
   type GroupProgress,
   isUnread,
@@ -9,12 +9,12 @@ import {
   ownerOf,
   progressOf,
   type StalledAt,
-} from "../group-progress.js";
-import type { GroupState, Snapshot } from "../snapshot.js";
-import type { Findings } from "./findings.js";
-import { isNearFence, lagRemedy } from "./lag-remedy.js";
-import { type Problem, UNUSED_MS } from "./problem.js";
-import { topicArguments, topicTitle } from "./topic-names.js";
+} from "../group-progress.ts";
+import type { GroupState, Snapshot } from "../snapshot.ts";
+import type { Findings } from "./findings.ts";
+import { isNearFence, lagRemedy } from "./lag-remedy.ts";
+import { type Problem, UNUSED_MS } from "./problem.ts";
+import { topicArguments, topicTitle } from "./topic-names.ts";
 
 /** A consumer may work on one record for this time. */
 const STUCK_MS = 30_000;

@@ -1,7 +1,7 @@
-import { describeGrowth } from "../../../base/topics/describe-growth.js";
-import { growthInProgress } from "../../../base/topics/growth.js";
-import type { Findings } from "./findings.js";
-import type { Problem } from "./problem.js";
+import { describeGrowth } from "../../../base/topics/describe-growth.ts";
+import { growthInProgress } from "../../../base/topics/growth.ts";
+import type { Findings } from "./findings.ts";
+import type { Problem } from "./problem.ts";
 
 /** A growth takes less than a second, or the time of an election. */
 const STUCK_MS = 10_000;

@@ -1,8 +1,8 @@
-import { plural } from "../../../base/text/format.js";
-import type { Snapshot } from "../snapshot.js";
-import { isDown } from "./cluster-problems.js";
-import { type Findings, hasJustStarted } from "./findings.js";
-import type { Problem } from "./problem.js";
+import { plural } from "../../../base/text/format.ts";
+import type { Snapshot } from "../snapshot.ts";
+import { isDown } from "./cluster-problems.ts";
+import { type Findings, hasJustStarted } from "./findings.ts";
+import type { Problem } from "./problem.ts";
 
 /** After a burst of records or a new topic, a follower usually catches up within this time. */
 const CATCH_UP_MS = 15_000;

@@ -1,7 +1,7 @@
 /** Chooses the remedy for a group that falls further and further behind. */
-import { formatCount, formatShare, plural } from "../../../base/text/format.js";
-import type { GrownTopic } from "../../../base/topics/growth.js";
-import type { Backlog, PartitionBacklog } from "../../../core/broker/group-offsets/backlog.js";
+import { formatCount, formatShare, plural } from "../../../base/text/format.ts";
+import type { GrownTopic } from "../../../base/topics/growth.ts";
+import type { Backlog, PartitionBacklog } from "../../../core/broker/group-offsets/backlog.ts";
 
 export interface LaggingGroup {
   readonly members: number;

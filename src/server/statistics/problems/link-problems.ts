@@ -1,6 +1,6 @@
-import { linkProblems } from "../../../base/cluster/broken-links.js";
-import type { Findings } from "./findings.js";
-import type { Problem } from "./problem.js";
+import { linkProblems } from "../../../base/cluster/broken-links.ts";
+import type { Findings } from "./findings.ts";
+import type { Problem } from "./problem.ts";
 
 /** The links of a broker that starts or dies do not come up or go down at the same moment. */
 const SETTLE_MS = 3_000;

@@ -1,9 +1,9 @@
-import { groupBy } from "../../../base/algorithms/group-by.js";
-import { plural } from "../../../base/text/format.js";
-import type { LossReport } from "../../../core/links/broker-report.js";
-import type { Findings } from "./findings.js";
-import type { Problem } from "./problem.js";
-import { listedTopic } from "./topic-names.js";
+import { groupBy } from "../../../base/algorithms/group-by.ts";
+import { plural } from "../../../base/text/format.ts";
+import type { LossReport } from "../../../core/links/broker-report.ts";
+import type { Findings } from "./findings.ts";
+import type { Problem } from "./problem.ts";
+import { listedTopic } from "./topic-names.ts";
 
 const NAMED_MAX = 5;
 /** The remedy does without the exact offsets if the replica is not refilled within this time. */

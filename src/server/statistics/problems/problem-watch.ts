@@ -1,11 +1,11 @@
-import type { Sliced } from "../../../base/scheduler/sliced.js";
-import type { Snapshot } from "../snapshot.js";
-import type { Backlogs } from "./backlogs.js";
-import { findProblems } from "./find-problems.js";
-import type { Findings, FindProblems } from "./findings.js";
-import type { Problem } from "./problem.js";
-import { Sightings } from "./sightings.js";
-import { isSilent } from "./slow-brokers.js";
+import type { Sliced } from "../../../base/scheduler/sliced.ts";
+import type { Snapshot } from "../snapshot.ts";
+import type { Backlogs } from "./backlogs.ts";
+import { findProblems } from "./find-problems.ts";
+import type { Findings, FindProblems } from "./findings.ts";
+import type { Problem } from "./problem.ts";
+import { Sightings } from "./sightings.ts";
+import { isSilent } from "./slow-brokers.ts";
 
 /** The time between the snapshots that are kept to see what grows. */
 const PERIOD_MS = 60_000;

@@ -1,17 +1,17 @@
-import { abandonTimeOf } from "../../../base/queues/abandonment-rules.js";
-import { QUEUE_BEHIND_MS } from "../../../base/queues/job-states.js";
-import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.js";
-import { describeQueue } from "../../../base/queues/served-queue.js";
-import { servedQueueCommand } from "../../../base/queues/served-queue-guards.js";
-import { filterSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.js";
-import { capitalized } from "../../../base/text/capitalized.js";
-import { formatDuration, plural } from "../../../base/text/format.js";
-import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
-import { titleOf } from "../../../base/topics/display-name.js";
-import { queueWords } from "../../../base/topics/name-words.js";
-import type { QueueProgress } from "../queue-progress.js";
-import type { Findings } from "./findings.js";
-import { type Problem, UNUSED_MS } from "./problem.js";
+import { abandonTimeOf } from "../../../base/queues/abandonment-rules.ts";
+import { QUEUE_BEHIND_MS } from "../../../base/queues/job-states.ts";
+import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.ts";
+import { describeQueue } from "../../../base/queues/served-queue.ts";
+import { servedQueueCommand } from "../../../base/queues/served-queue-guards.ts";
+import { filterSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.ts";
+import { capitalized } from "../../../base/text/capitalized.ts";
+import { formatDuration, plural } from "../../../base/text/format.ts";
+import { isCompanionGroup } from "../../../base/topics/companion-topic.ts";
+import { titleOf } from "../../../base/topics/display-name.ts";
+import { queueWords } from "../../../base/topics/name-words.ts";
+import type { QueueProgress } from "../queue-progress.ts";
+import type { Findings } from "./findings.ts";
+import { type Problem, UNUSED_MS } from "./problem.ts";
 
 /** Applications stop and start workers, for example for a new release. */
 const NO_WORKER_MS = 60_000;

@@ -1,7 +1,7 @@
-import { capitalized } from "../../../base/text/capitalized.js";
-import type { Absence } from "../../../core/cluster/rebuild/absence.js";
-import { describeAbsence } from "../../../core/cluster/rebuild/describe-absence.js";
-import type { FindProblems } from "./findings.js";
+import { capitalized } from "../../../base/text/capitalized.ts";
+import type { Absence } from "../../../core/cluster/rebuild/absence.ts";
+import { describeAbsence } from "../../../core/cluster/rebuild/describe-absence.ts";
+import type { FindProblems } from "./findings.ts";
 
 /** Returns the finder that states, for each absent broker, what happens to its replicas. */
 export const rebuildProblems =

@@ -3,10 +3,10 @@
  * records are younger.
  */
 
-import { MIB } from "../../../base/limits.js";
-import { servedQueueCommand } from "../../../base/queues/served-queue-guards.js";
-import { hasRetention } from "../../../base/topics/cleanup.js";
-import type { Snapshot } from "../snapshot.js";
+import { MIB } from "../../../base/limits.ts";
+import { servedQueueCommand } from "../../../base/queues/served-queue-guards.ts";
+import { hasRetention } from "../../../base/topics/cleanup.ts";
+import type { Snapshot } from "../snapshot.ts";
 
 /** Says how a topic keeps about its present size. A partition exceeds its retention size by up to one segment. */
 export function stopGrowth(topic: string, now: Snapshot, words = topic): string {

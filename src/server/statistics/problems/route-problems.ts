@@ -1,6 +1,6 @@
-import { capitalized } from "../../../base/text/capitalized.js";
-import type { Findings } from "./findings.js";
-import type { Problem } from "./problem.js";
+import { capitalized } from "../../../base/text/capitalized.ts";
+import type { Findings } from "./findings.ts";
+import type { Problem } from "./problem.ts";
 
 /**
  * Finds the bindings, dead-letter routes and schedules that access rules stop. Several brokers may report the same one.

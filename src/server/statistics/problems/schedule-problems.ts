@@ -1,6 +1,6 @@
-import { AUTHORS_DENIED } from "../../../base/queues/schedule-rules.js";
-import type { Findings } from "./findings.js";
-import type { Problem } from "./problem.js";
+import { AUTHORS_DENIED } from "../../../base/queues/schedule-rules.ts";
+import type { Findings } from "./findings.ts";
+import type { Problem } from "./problem.ts";
 
 /** A shorter hold is the purpose of `overlap`. */
 const HELD_BACK_MS = 3_600_000;

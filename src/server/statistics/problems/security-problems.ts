@@ -1,8 +1,8 @@
-import { CERTIFICATE_WARNING_MS } from "../../../base/limits.js";
-import { formatDuration } from "../../../base/text/format.js";
-import type { BrokerReport, CertificateReport } from "../../../core/links/broker-report.js";
-import type { Findings } from "./findings.js";
-import type { Problem } from "./problem.js";
+import { CERTIFICATE_WARNING_MS } from "../../../base/limits.ts";
+import { formatDuration } from "../../../base/text/format.ts";
+import type { BrokerReport, CertificateReport } from "../../../core/links/broker-report.ts";
+import type { Findings } from "./findings.ts";
+import type { Problem } from "./problem.ts";
 
 /** A problem of one broker, before it is joined with the same problem of other brokers. */
 interface Finding extends Pick<Problem, "kind" | "remedy"> {

@@ -1,8 +1,8 @@
-import { plural } from "../../../base/text/format.js";
-import { countHosts, countMachines } from "../../../core/cluster/failure-domains.js";
-import type { Findings } from "./findings.js";
-import type { Problem } from "./problem.js";
-import { listedTopic, topicArguments, topicTitle } from "./topic-names.js";
+import { plural } from "../../../base/text/format.ts";
+import { countHosts, countMachines } from "../../../core/cluster/failure-domains.ts";
+import type { Findings } from "./findings.ts";
+import type { Problem } from "./problem.ts";
+import { listedTopic, topicArguments, topicTitle } from "./topic-names.ts";
 
 const FOR_PODS =
   "Give each pod its own Kubernetes node. With enough nodes for the replicas, " +

@@ -1,6 +1,6 @@
 /** Chooses the problems for an answer of limited size. */
-import { groupBy } from "../../../base/algorithms/group-by.js";
-import type { Problem } from "./problem.js";
+import { groupBy } from "../../../base/algorithms/group-by.ts";
+import type { Problem } from "./problem.ts";
 
 interface Shortened {
   readonly listed: readonly Problem[];

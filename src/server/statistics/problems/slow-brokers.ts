@@ -1,7 +1,7 @@
-import { isWritable } from "../../../base/cluster/disk-health.js";
-import type { BrokerState, Snapshot } from "../snapshot.js";
-import { type Findings, hasJustStarted } from "./findings.js";
-import type { Problem } from "./problem.js";
+import { isWritable } from "../../../base/cluster/disk-health.ts";
+import type { BrokerState, Snapshot } from "../snapshot.ts";
+import { type Findings, hasJustStarted } from "./findings.ts";
+import type { Problem } from "./problem.ts";
 
 /** A broker can miss a request when it starts, or while its machine is busy for a moment. */
 const SILENT_MS = 3_000;

@@ -1,12 +1,12 @@
-import { groupBy } from "../../../base/algorithms/group-by.js";
-import { MOVED_ADVICE } from "../../../base/store-failures.js";
-import { capitalized } from "../../../base/text/capitalized.js";
-import { formatBytes, formatDuration, plural } from "../../../base/text/format.js";
-import { sumTiers } from "../../../base/topics/tier-sums.js";
-import type { BrokerState, Snapshot } from "../snapshot.js";
-import type { Findings } from "./findings.js";
-import type { Problem } from "./problem.js";
-import { listedTopic, topicArguments, topicTitle } from "./topic-names.js";
+import { groupBy } from "../../../base/algorithms/group-by.ts";
+import { MOVED_ADVICE } from "../../../base/store-failures.ts";
+import { capitalized } from "../../../base/text/capitalized.ts";
+import { formatBytes, formatDuration, plural } from "../../../base/text/format.ts";
+import { sumTiers } from "../../../base/topics/tier-sums.ts";
+import type { BrokerState, Snapshot } from "../snapshot.ts";
+import type { Findings } from "./findings.ts";
+import type { Problem } from "./problem.ts";
+import { listedTopic, topicArguments, topicTitle } from "./topic-names.ts";
 
 /** Object stores fail single requests routinely. */
 const FAILING_MS = 15_000;

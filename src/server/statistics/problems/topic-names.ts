@@ -1,7 +1,7 @@
 /** Names a topic in the sentences and commands of a problem. */
-import { titleOf } from "../../../base/topics/display-name.js";
-import { topicWords } from "../../../base/topics/name-words.js";
-import type { Findings } from "./findings.js";
+import { titleOf } from "../../../base/topics/display-name.ts";
+import { topicWords } from "../../../base/topics/name-words.ts";
+import type { Findings } from "./findings.ts";
 
 export type Naming = Pick<Findings, "names">;
 

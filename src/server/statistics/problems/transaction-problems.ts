@@ -1,8 +1,8 @@
-import { formatDuration, plural } from "../../../base/text/format.js";
-import { longestByTopic } from "../../../core/broker/transactions/participant/hold-ups.js";
-import type { Findings } from "./findings.js";
-import type { Problem } from "./problem.js";
-import { topicTitle } from "./topic-names.js";
+import { formatDuration, plural } from "../../../base/text/format.ts";
+import { longestByTopic } from "../../../core/broker/transactions/participant/hold-ups.ts";
+import type { Findings } from "./findings.ts";
+import type { Problem } from "./problem.ts";
+import { topicTitle } from "./topic-names.ts";
 
 /** Lag and backlogs end at the first open transaction, so no other number shows this wait. */
 export function* transactionProblems({ now, names }: Findings): Iterable<Problem> {

@@ -1,9 +1,9 @@
-import { groupBy } from "../../../base/algorithms/group-by.js";
-import type { DamagedFile } from "../../../base/cluster/verification-status.js";
-import { formatDuration, plural } from "../../../base/text/format.js";
-import type { Findings } from "./findings.js";
-import type { Problem } from "./problem.js";
-import { listedTopic, topicArguments } from "./topic-names.js";
+import { groupBy } from "../../../base/algorithms/group-by.ts";
+import type { DamagedFile } from "../../../base/cluster/verification-status.ts";
+import { formatDuration, plural } from "../../../base/text/format.ts";
+import type { Findings } from "./findings.ts";
+import type { Problem } from "./problem.ts";
+import { listedTopic, topicArguments } from "./topic-names.ts";
 
 /** Finds damage that a broker could not repair, and brokers whose data has not been verified for too long. */
 export function* verificationProblems({ now, seen, names }: Findings): Iterable<Problem> {

@@ -15,8 +15,8 @@ import { monitorEventLoopDelay } from "node:perf_hooks";
 import { createInterface } from "node:readline";
 import { PassThrough, type Writable } from "node:stream";
 import { isMainThread } from "node:worker_threads";
-import { unreachable } from "../../../base/assert.js";
-import { PROBE_CHANNELS, type ProbeFigures, type ProbeHello, type ProbeRequest } from "./probe-messages.js";
+import { unreachable } from "../../../base/assert.ts";
+import { PROBE_CHANNELS, type ProbeFigures, type ProbeHello, type ProbeRequest } from "./probe-messages.ts";
 
 /**
  * The period of the timer that measures the delay of the event loop. It is long enough not to disturb a busy broker.

@@ -2,9 +2,9 @@ import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 import { createInterface } from "node:readline";
 import { pathToFileURL } from "node:url";
-import { packageFile } from "../../../base/package-file.js";
-import { systemClock } from "../../../base/system-ports.js";
-import type { ProbeFigures, ProbeHello, ProbeRequest } from "./probe-messages.js";
+import { packageFile } from "../../../base/package-file.ts";
+import { systemClock } from "../../../base/system-ports.ts";
+import type { ProbeFigures, ProbeHello, ProbeRequest } from "./probe-messages.ts";
 
 /**
  * A process whose probe does not answer in this time hangs, and is left out of the figures. A busy one may need

@@ -1,8 +1,8 @@
-import { machineMonotonicMs, systemClock } from "../../../base/system-ports.js";
-import { bytes, connect, type Quire, type Reader } from "../../../client/index.js";
-import { stampOf } from "./record-values.js";
-import { WorkerCounters } from "./worker-counters.js";
-import type { ConsumeJob } from "./worker-messages.js";
+import { machineMonotonicMs, systemClock } from "../../../base/system-ports.ts";
+import { bytes, connect, type Quire, type Reader } from "../../../client/index.ts";
+import { stampOf } from "./record-values.ts";
+import { WorkerCounters } from "./worker-counters.ts";
+import type { ConsumeJob } from "./worker-messages.ts";
 
 /**
  * After `stop`, a consumer checks at this interval whether more records have arrived. If not, it gives up, and the

@@ -1,8 +1,8 @@
-import { assert } from "../../../base/assert.js";
-import { fastClientFlags } from "../../../base/heap/buffer-flags.js";
-import { packageFile } from "../../../base/package-file.js";
-import type { Job, LoadCalls, WorkerReport } from "./worker-messages.js";
-import { WorkerProcess } from "./worker-process.js";
+import { assert } from "../../../base/assert.ts";
+import { fastClientFlags } from "../../../base/heap/buffer-flags.ts";
+import { packageFile } from "../../../base/package-file.ts";
+import type { Job, LoadCalls, WorkerReport } from "./worker-messages.ts";
+import { WorkerProcess } from "./worker-process.ts";
 
 const PROGRAM = packageFile("dist/package/worker-program.js");
 

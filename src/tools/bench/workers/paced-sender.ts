@@ -1,8 +1,8 @@
-import { machineMonotonicMs } from "../../../base/system-ports.js";
-import type { Topic } from "../../../client/index.js";
-import type { RecordValues } from "./record-values.js";
-import type { DueRecords, SendSchedule } from "./send-schedule.js";
-import type { WorkerCounters } from "./worker-counters.js";
+import { machineMonotonicMs } from "../../../base/system-ports.ts";
+import type { Topic } from "../../../client/index.ts";
+import type { RecordValues } from "./record-values.ts";
+import type { DueRecords, SendSchedule } from "./send-schedule.ts";
+import type { WorkerCounters } from "./worker-counters.ts";
 
 /**
  * The highest rate, in records per second, at which a process times every record. At a higher rate, it times only some

@@ -1,10 +1,10 @@
-import { machineMonotonicMs, systemClock } from "../../../base/system-ports.js";
-import { bytes, connect, type Quire, QuireError, type Topic } from "../../../client/index.js";
-import { PacedSender } from "./paced-sender.js";
-import { jsonPool, RecordValues } from "./record-values.js";
-import { SendSchedule } from "./send-schedule.js";
-import { WorkerCounters } from "./worker-counters.js";
-import type { ProduceJob } from "./worker-messages.js";
+import { machineMonotonicMs, systemClock } from "../../../base/system-ports.ts";
+import { bytes, connect, type Quire, QuireError, type Topic } from "../../../client/index.ts";
+import { PacedSender } from "./paced-sender.ts";
+import { jsonPool, RecordValues } from "./record-values.ts";
+import { SendSchedule } from "./send-schedule.ts";
+import { WorkerCounters } from "./worker-counters.ts";
+import type { ProduceJob } from "./worker-messages.ts";
 
 /**
  * In a bulk send, about one record in this many bytes is sent separately and timed, but at most every second record.

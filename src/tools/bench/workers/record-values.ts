@@ -1,6 +1,6 @@
-import { assert } from "../../../base/assert.js";
-import { zeroedBuffer } from "../../../base/own-buffer.js";
-import { jsonEvents, seededNumbers } from "./json-events.js";
+import { assert } from "../../../base/assert.ts";
+import { zeroedBuffer } from "../../../base/own-buffer.ts";
+import { jsonEvents, seededNumbers } from "./json-events.ts";
 
 /**
  * The size of the timestamp with which a value begins. The timestamp is the time at which the record was due or sent.

@@ -1,6 +1,6 @@
-import { QuireError } from "../../../base/errors.js";
-import { machineMonotonicMs } from "../../../base/system-ports.js";
-import type { WorkerReport } from "./worker-messages.js";
+import { QuireError } from "../../../base/errors.ts";
+import { machineMonotonicMs } from "../../../base/system-ports.ts";
+import type { WorkerReport } from "./worker-messages.ts";
 
 /** The maximum number of latencies in a report. Further records are counted, but their latencies are dropped. */
 const SAMPLES_MAX = 1_000_000;

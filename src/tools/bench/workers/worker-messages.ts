@@ -1,6 +1,6 @@
 /** The messages between a benchmark and its workers. */
 
-import type { AcksName, CompressionName, ConnectOptions, SecurityOptions } from "../../../client/index.js";
+import type { AcksName, CompressionName, ConnectOptions, SecurityOptions } from "../../../client/index.ts";
 
 export type ClusterConnection = Pick<ConnectOptions, "brokers" | keyof SecurityOptions>;
 

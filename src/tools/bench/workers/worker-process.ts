@@ -1,5 +1,5 @@
 import { type ChildProcess, fork } from "node:child_process";
-import { isReason, QuireError, toQuireError } from "../../../base/errors.js";
+import { isReason, QuireError, toQuireError } from "../../../base/errors.ts";
 
 /** Functions that a worker offers to its parent. Their arguments and results are copied by structured cloning. */
 type Functions<Calls> = { readonly [Name in keyof Calls]: (...parameters: never) => unknown };

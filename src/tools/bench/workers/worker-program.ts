@@ -2,12 +2,12 @@
  * The program of a worker process. Producers and consumers do not share a process, because a shared event loop would
  * disturb the measurement.
  */
-import { assert } from "../../../base/assert.js";
-import { systemClock } from "../../../base/system-ports.js";
-import { ConsumeWorker } from "./consume-worker.js";
-import { ProduceWorker } from "./produce-worker.js";
-import type { LoadCalls } from "./worker-messages.js";
-import { notifyParent, serveParent } from "./worker-process.js";
+import { assert } from "../../../base/assert.ts";
+import { systemClock } from "../../../base/system-ports.ts";
+import { ConsumeWorker } from "./consume-worker.ts";
+import { ProduceWorker } from "./produce-worker.ts";
+import type { LoadCalls } from "./worker-messages.ts";
+import { notifyParent, serveParent } from "./worker-process.ts";
 
 const REPORT_EVERY_MS = 250;
 

@@ -4,20 +4,20 @@
  */
 
 import { isUtf8 } from "node:buffer";
-import { isNumeric, type SettingRow } from "../../../base/settings/setting-row.js";
-import { shown } from "../../../base/shown.js";
-import { sortedJson } from "../../../base/sorted-json.js";
-import { formatBytes, formatDuration } from "../../../base/text/exact-units.js";
+import { isNumeric, type SettingRow } from "../../../base/settings/setting-row.ts";
+import { shown } from "../../../base/shown.ts";
+import { sortedJson } from "../../../base/sorted-json.ts";
+import { formatBytes, formatDuration } from "../../../base/text/exact-units.ts";
 import {
   durationAmbiguity,
   numberAmbiguity,
   parseBytes,
   parseCount,
   parseDuration,
-} from "../../../base/text/parse-units.js";
-import { suggest } from "../../../base/text/suggest.js";
-import { describeBounds, isWithin, type NumberBounds } from "../../../base/topics/number-bounds.js";
-import { LineError, type Problem, type Tree } from "./yaml-tree.js";
+} from "../../../base/text/parse-units.ts";
+import { suggest } from "../../../base/text/suggest.ts";
+import { describeBounds, isWithin, type NumberBounds } from "../../../base/topics/number-bounds.ts";
+import { LineError, type Problem, type Tree } from "./yaml-tree.ts";
 
 export interface Shape<Value> {
   readonly schema: object;

@@ -1,6 +1,6 @@
 /** Parses YAML into a tree that keeps the line and the spelling of each value. Aliases and merge keys are resolved. */
 import { isAlias, isScalar, isSeq, LineCounter, type ParsedNode, parseDocument, type YAMLMap } from "yaml";
-import { shown } from "../../../base/shown.js";
+import { shown } from "../../../base/shown.ts";
 
 export interface Problem {
   /** Undefined if no line of the file is the cause. */

@@ -1,5 +1,5 @@
-import { QuireError } from "../../../base/errors.js";
-import type { Quire, TopicDescription } from "../../../client/index.js";
+import { QuireError } from "../../../base/errors.ts";
+import type { Quire, TopicDescription } from "../../../client/index.ts";
 
 /**
  * Refuses to raise W or R above the connected replicas of a partition. The partition would lose its leader, and without

@@ -1,6 +1,6 @@
-import { formatBytes, formatDuration } from "../../../base/text/exact-units.js";
-import { compactionOf, hasRetention } from "../../../base/topics/cleanup.js";
-import type { TopicDescription, TopicSettings } from "../../../client/index.js";
+import { formatBytes, formatDuration } from "../../../base/text/exact-units.ts";
+import { compactionOf, hasRetention } from "../../../base/topics/cleanup.ts";
+import type { TopicDescription, TopicSettings } from "../../../client/index.ts";
 
 /** Returns a sentence for each way in which a change of settings removes records that the topic has kept so far. */
 export function newRemovals(

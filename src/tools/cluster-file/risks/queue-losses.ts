@@ -1,7 +1,7 @@
-import { describeFilter, isSameFilter } from "../../../base/filters/filter.js";
-import { abandonsSooner, abandonTimeOf } from "../../../base/queues/abandonment-rules.js";
-import { formatDuration } from "../../../base/text/exact-units.js";
-import type { QueueOptions, QueueSummary } from "../../../client/index.js";
+import { describeFilter, isSameFilter } from "../../../base/filters/filter.ts";
+import { abandonsSooner, abandonTimeOf } from "../../../base/queues/abandonment-rules.ts";
+import { formatDuration } from "../../../base/text/exact-units.ts";
+import type { QueueOptions, QueueSummary } from "../../../client/index.ts";
 
 /** Returns a sentence for each way in which the change discards jobs that the group keeps now. */
 export function queueLosses(before: QueueSummary, change: QueueOptions): string[] {

@@ -8,18 +8,18 @@ import {
   rolesField,
   ruleField,
   storedName,
-} from "../../../api/security/access-fields.js";
-import { type AccessRule, allows, OPERATIONS, principalsOf, RESOURCES } from "../../../base/access/access.js";
-import { checkUserNameAtLevel } from "../../../base/access/access-names.js";
-import { holderOf } from "../../../base/access/principals.js";
-import { checkRuleNamesAtLevel } from "../../../base/access/rule-names.js";
-import { features } from "../../../base/feature-level.js";
-import { ifGiven } from "../../../base/if-given.js";
-import { requireFeature } from "../../../base/refusals.js";
-import { plaintextError } from "../../../client/options/security-options.js";
-import { unicodeText } from "../../../server/config/read-file.js";
-import { readSmallFile } from "../../../server/config/yaml-file.js";
-import { inlineYaml } from "../format/inline-yaml.js";
+} from "../../../api/security/access-fields.ts";
+import { type AccessRule, allows, OPERATIONS, principalsOf, RESOURCES } from "../../../base/access/access.ts";
+import { checkUserNameAtLevel } from "../../../base/access/access-names.ts";
+import { holderOf } from "../../../base/access/principals.ts";
+import { checkRuleNamesAtLevel } from "../../../base/access/rule-names.ts";
+import { features } from "../../../base/feature-level.ts";
+import { ifGiven } from "../../../base/if-given.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import { plaintextError } from "../../../client/options/security-options.ts";
+import { unicodeText } from "../../../server/config/read-file.ts";
+import { readSmallFile } from "../../../server/config/yaml-file.ts";
+import { inlineYaml } from "../format/inline-yaml.ts";
 import {
   choice,
   count,
@@ -32,8 +32,8 @@ import {
   table,
   text,
   type ValueOf,
-} from "../format/shapes.js";
-import { may, type Planning, refuseSetting, type Section } from "./section.js";
+} from "../format/shapes.ts";
+import { may, type Planning, refuseSetting, type Section } from "./section.ts";
 
 const needs = [may("alter", "cluster")];
 const common = { featureLevel: features.security.level, toSeeAll: [may("describe", "cluster")] };

@@ -1,16 +1,16 @@
-import { features } from "../../../base/feature-level.js";
-import { type Filter, normalFilter } from "../../../base/filters/filter.js";
-import { checkQueueGroupName, checkQueueGroupNameAtLevel, checkTopicName } from "../../../base/names.js";
-import { asOptions, QUEUE_NUMBERS as bounds } from "../../../base/queues/queue-setting-rows.js";
-import { checkQueueSettings, defaultQueueSettings, queueSettingsAtLevel } from "../../../base/queues/queue-settings.js";
-import { requireFeature } from "../../../base/refusals.js";
-import { isCompanionGroup } from "../../../base/topics/companion-topic.js";
-import type { QueueOptions, QueueSummary, Quire } from "../../../client/index.js";
-import { rethrowWithOptionName, settingsOf } from "../../../client/queue/work-options.js";
-import { choice, flag, record, type Shape, type ShapesOf, settingShape, text, type ValueOf } from "../format/shapes.js";
-import { queueLosses } from "../risks/queue-losses.js";
-import { may, refuseSetting, type Section } from "./section.js";
-import { topicLabel, topics } from "./topics.js";
+import { features } from "../../../base/feature-level.ts";
+import { type Filter, normalFilter } from "../../../base/filters/filter.ts";
+import { checkQueueGroupName, checkQueueGroupNameAtLevel, checkTopicName } from "../../../base/names.ts";
+import { asOptions, QUEUE_NUMBERS as bounds } from "../../../base/queues/queue-setting-rows.ts";
+import { checkQueueSettings, defaultQueueSettings, queueSettingsAtLevel } from "../../../base/queues/queue-settings.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import { isCompanionGroup } from "../../../base/topics/companion-topic.ts";
+import type { QueueOptions, QueueSummary, Quire } from "../../../client/index.ts";
+import { rethrowWithOptionName, settingsOf } from "../../../client/queue/work-options.ts";
+import { choice, flag, record, type Shape, type ShapesOf, settingShape, text, type ValueOf } from "../format/shapes.ts";
+import { queueLosses } from "../risks/queue-losses.ts";
+import { may, refuseSetting, type Section } from "./section.ts";
+import { topicLabel, topics } from "./topics.ts";
 
 type Settings = Omit<QueueOptions, "filter">;
 

@@ -1,17 +1,17 @@
-import { features } from "../../../base/feature-level.js";
-import { ifGiven } from "../../../base/if-given.js";
-import { queueLimits } from "../../../base/limits.js";
-import { checkScheduleName, checkTopicName } from "../../../base/names.js";
-import { checkRecurrence } from "../../../base/queues/recurrence.js";
-import { MISSED_OCCURRENCES, SCHEDULE_OVERLAPS, SCHEDULE_RULES } from "../../../base/queues/schedule-rules.js";
-import { requireFeature } from "../../../base/refusals.js";
-import { systemClock } from "../../../base/system-ports.js";
-import type { ScheduleDescription } from "../../../client/index.js";
-import { writeRequest } from "../../../client/produce/send-options.js";
-import { unconverted } from "../../../client/request/reply-topic.js";
-import { choice, content, count, differencesOf, duration, list, record, text, type ValueOf } from "../format/shapes.js";
-import { may, refuseSetting, type Section } from "./section.js";
-import { topicLabel, topics } from "./topics.js";
+import { features } from "../../../base/feature-level.ts";
+import { ifGiven } from "../../../base/if-given.ts";
+import { queueLimits } from "../../../base/limits.ts";
+import { checkScheduleName, checkTopicName } from "../../../base/names.ts";
+import { checkRecurrence } from "../../../base/queues/recurrence.ts";
+import { MISSED_OCCURRENCES, SCHEDULE_OVERLAPS, SCHEDULE_RULES } from "../../../base/queues/schedule-rules.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import { systemClock } from "../../../base/system-ports.ts";
+import type { ScheduleDescription } from "../../../client/index.ts";
+import { writeRequest } from "../../../client/produce/send-options.ts";
+import { unconverted } from "../../../client/request/reply-topic.ts";
+import { choice, content, count, differencesOf, duration, list, record, text, type ValueOf } from "../format/shapes.ts";
+import { may, refuseSetting, type Section } from "./section.ts";
+import { topicLabel, topics } from "./topics.ts";
 
 const shape = record(
   { name: text("The name of the schedule."), topic: text("The topic that gets its records.") },

@@ -1,7 +1,7 @@
-import { allows, type Operation, type Permission, type Resource } from "../../../base/access/access.js";
-import { QuireError } from "../../../base/errors.js";
-import type { Caller, Quire, TopicDescription } from "../../../client/index.js";
-import type { Difference, Shape } from "../format/shapes.js";
+import { allows, type Operation, type Permission, type Resource } from "../../../base/access/access.ts";
+import { QuireError } from "../../../base/errors.ts";
+import type { Caller, Quire, TopicDescription } from "../../../client/index.ts";
+import type { Difference, Shape } from "../format/shapes.ts";
 
 /** The cluster as one caller sees it. */
 export interface Cluster {

@@ -1,6 +1,6 @@
-import type { Permission } from "../../../base/access/access.js";
-import type { StateKind } from "../../state-kinds/state-kind.js";
-import type { Cluster, Section } from "./section.js";
+import type { Permission } from "../../../base/access/access.ts";
+import type { StateKind } from "../../state-kinds/state-kind.ts";
+import type { Cluster, Section } from "./section.ts";
 
 /** Returns the sections in the order of creation. Deletions have the reverse order. */
 export const sectionsOf = (kinds: readonly StateKind[]): Section[] =>

@@ -1,10 +1,10 @@
-import { features } from "../../../base/feature-level.js";
-import { checkQueueGroupName } from "../../../base/names.js";
-import { SHARE_CONFIGS } from "../../../base/queues/share-configs.js";
-import { requireFeature } from "../../../base/refusals.js";
-import { shown } from "../../../base/shown.js";
-import { differencesOf, record, table, text, type ValueOf } from "../format/shapes.js";
-import { type Action, type Cluster, may, refuseSetting, type Section } from "./section.js";
+import { features } from "../../../base/feature-level.ts";
+import { checkQueueGroupName } from "../../../base/names.ts";
+import { SHARE_CONFIGS } from "../../../base/queues/share-configs.ts";
+import { requireFeature } from "../../../base/refusals.ts";
+import { shown } from "../../../base/shown.ts";
+import { differencesOf, record, table, text, type ValueOf } from "../format/shapes.ts";
+import { type Action, type Cluster, may, refuseSetting, type Section } from "./section.ts";
 
 const shape = record(
   {

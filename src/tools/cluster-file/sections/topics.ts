@@ -1,18 +1,18 @@
-import { QuireError } from "../../../base/errors.js";
-import { features, supports } from "../../../base/feature-level.js";
-import { ifGiven } from "../../../base/if-given.js";
-import { limits } from "../../../base/limits.js";
-import { checkTopicName } from "../../../base/names.js";
-import { checkOwnedTopicChange } from "../../../base/queues/served-queue-guards.js";
-import { tombstoneRetentionOf } from "../../../base/topics/cleanup.js";
-import { isCompanion } from "../../../base/topics/companion-topic.js";
-import { kafkaConfigsAfter } from "../../../base/topics/kafka-configs.js";
-import { checkQuorum, majority } from "../../../base/topics/quorum-settings.js";
-import { checkSchemasChange, SCHEMAS_TOPIC } from "../../../base/topics/schemas-topic.js";
-import { turnsTieringOn } from "../../../base/topics/tiering.js";
-import { topicSettingRows } from "../../../base/topics/topic-settings.js";
-import type { TopicDescription, TopicSettings, UpdateTopicOptions } from "../../../client/index.js";
-import { forEachLimited } from "../../backup/for-each-limited.js";
+import { QuireError } from "../../../base/errors.ts";
+import { features, supports } from "../../../base/feature-level.ts";
+import { ifGiven } from "../../../base/if-given.ts";
+import { limits } from "../../../base/limits.ts";
+import { checkTopicName } from "../../../base/names.ts";
+import { checkOwnedTopicChange } from "../../../base/queues/served-queue-guards.ts";
+import { tombstoneRetentionOf } from "../../../base/topics/cleanup.ts";
+import { isCompanion } from "../../../base/topics/companion-topic.ts";
+import { kafkaConfigsAfter } from "../../../base/topics/kafka-configs.ts";
+import { checkQuorum, majority } from "../../../base/topics/quorum-settings.ts";
+import { checkSchemasChange, SCHEMAS_TOPIC } from "../../../base/topics/schemas-topic.ts";
+import { turnsTieringOn } from "../../../base/topics/tiering.ts";
+import { topicSettingRows } from "../../../base/topics/topic-settings.ts";
+import type { TopicDescription, TopicSettings, UpdateTopicOptions } from "../../../client/index.ts";
+import { forEachLimited } from "../../backup/for-each-limited.ts";
 import {
   count,
   differencesOf,
@@ -23,10 +23,10 @@ import {
   table,
   text,
   type ValueOf,
-} from "../format/shapes.js";
-import { checkHigherQuorums } from "../risks/check-higher-quorums.js";
-import { newRemovals } from "../risks/new-removals.js";
-import { type Action, type Cluster, type Comparison, may, refuseSetting, type Section } from "./section.js";
+} from "../format/shapes.ts";
+import { checkHigherQuorums } from "../risks/check-higher-quorums.ts";
+import { newRemovals } from "../risks/new-removals.ts";
+import { type Action, type Cluster, type Comparison, may, refuseSetting, type Section } from "./section.ts";
 
 const CALLS_AT_ONCE = 16;
 /** The topic with which an outbox prevents duplicates. Its name ends at random, so a file cannot foresee it. */

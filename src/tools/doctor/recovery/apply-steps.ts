@@ -1,21 +1,21 @@
 /** Changes the data folder of a survivor. Every step can be repeated after an interruption at any point. */
 import { dirname } from "node:path";
-import { assert } from "../../../base/assert.js";
-import { indexPlus, METADATA_REPLICA_SET, offset } from "../../../base/ids.js";
-import { EntryKind } from "../../../base/records/entry-kind.js";
-import { encodeSteps } from "../../../core/broker/formats/steps-codec.js";
-import type { IdStep } from "../../../core/broker/kafka-transactions/id-steps.js";
-import { encodeClusterMembership } from "../../../core/cluster/formation/cluster-membership.js";
-import { framesOf } from "../../../core/replica/frames.js";
-import { installingKey } from "../../../core/replica/snapshots.js";
-import { type Files, makeLastingFolder } from "../../../core/storage/files.js";
-import { isDamage } from "../../../core/storage/log.js";
-import { logKeyOf, type ReplicaRecord } from "../../../core/storage/replica-store.js";
-import type { Disk } from "../../../node/disk.js";
-import { savePendingRecovery } from "../../../node/pending-recovery.js";
-import { UNUSED_LOGS } from "../check-folder.js";
-import { withLog } from "../replica-copy.js";
-import type { BrokerSteps, ForcedReplica } from "./broker-steps.js";
+import { assert } from "../../../base/assert.ts";
+import { indexPlus, METADATA_REPLICA_SET, offset } from "../../../base/ids.ts";
+import { EntryKind } from "../../../base/records/entry-kind.ts";
+import { encodeSteps } from "../../../core/broker/formats/steps-codec.ts";
+import type { IdStep } from "../../../core/broker/kafka-transactions/id-steps.ts";
+import { encodeClusterMembership } from "../../../core/cluster/formation/cluster-membership.ts";
+import { framesOf } from "../../../core/replica/frames.ts";
+import { installingKey } from "../../../core/replica/snapshots.ts";
+import { type Files, makeLastingFolder } from "../../../core/storage/files.ts";
+import { isDamage } from "../../../core/storage/log.ts";
+import { logKeyOf, type ReplicaRecord } from "../../../core/storage/replica-store.ts";
+import type { Disk } from "../../../node/disk.ts";
+import { savePendingRecovery } from "../../../node/pending-recovery.ts";
+import { UNUSED_LOGS } from "../check-folder.ts";
+import { withLog } from "../replica-copy.ts";
+import type { BrokerSteps, ForcedReplica } from "./broker-steps.ts";
 
 export async function applySteps(disk: Disk, files: Files, steps: BrokerSteps): Promise<void> {
   const { folder } = disk;

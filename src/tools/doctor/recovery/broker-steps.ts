@@ -2,15 +2,15 @@
  * The part of a plan that one survivor carries out. It is saved in the broker's database first, so that an interrupted
  * recovery needs nothing else.
  */
-import { assert } from "../../../base/assert.js";
-import { METADATA_REPLICA_SET, type NodeId, type Term, term } from "../../../base/ids.js";
-import type { TransactionId } from "../../../base/transaction-id.js";
-import type { ClusterMembership } from "../../../core/cluster/formation/cluster-membership.js";
-import type { Configuration, LogPosition, SnapshotMeta } from "../../../core/consensus/types.js";
-import type { ReplicaRecord } from "../../../core/storage/replica-store.js";
-import type { PendingRecovery } from "../../../node/pending-recovery.js";
-import { codeOf, type RecoveryPlan } from "./plan-recovery.js";
-import { newestEpochs, skippedEpochs } from "./skipped-epochs.js";
+import { assert } from "../../../base/assert.ts";
+import { METADATA_REPLICA_SET, type NodeId, type Term, term } from "../../../base/ids.ts";
+import type { TransactionId } from "../../../base/transaction-id.ts";
+import type { ClusterMembership } from "../../../core/cluster/formation/cluster-membership.ts";
+import type { Configuration, LogPosition, SnapshotMeta } from "../../../core/consensus/types.ts";
+import type { ReplicaRecord } from "../../../core/storage/replica-store.ts";
+import type { PendingRecovery } from "../../../node/pending-recovery.ts";
+import { codeOf, type RecoveryPlan } from "./plan-recovery.ts";
+import { newestEpochs, skippedEpochs } from "./skipped-epochs.ts";
 
 /** A replica that becomes the only voter of its set, through a configuration entry in `term` after the entry `last`. */
 export interface ForcedReplica extends ReplicaRecord {

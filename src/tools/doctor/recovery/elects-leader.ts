@@ -2,14 +2,14 @@
  * Predicts whether a replica set gets a leader when its surviving replicas start. Pure. It follows
  * `core/consensus/voter.ts`. A doubt that ends only with a lucky order of replies counts as a halt.
  */
-import type { ReplicaId } from "../../../base/ids.js";
-import { isVoterOf } from "../../../core/consensus/configuration.js";
-import { floorOf } from "../../../core/consensus/doubt.js";
-import type { Tail } from "../../../core/consensus/forgotten-terms.js";
-import { compareLogs } from "../../../core/consensus/log-view.js";
-import { hasQuorum } from "../../../core/consensus/quorum.js";
-import type { LogPosition } from "../../../core/consensus/types.js";
-import type { LogExtent } from "../replica-copy.js";
+import type { ReplicaId } from "../../../base/ids.ts";
+import { isVoterOf } from "../../../core/consensus/configuration.ts";
+import { floorOf } from "../../../core/consensus/doubt.ts";
+import type { Tail } from "../../../core/consensus/forgotten-terms.ts";
+import { compareLogs } from "../../../core/consensus/log-view.ts";
+import { hasQuorum } from "../../../core/consensus/quorum.ts";
+import type { LogPosition } from "../../../core/consensus/types.ts";
+import type { LogExtent } from "../replica-copy.ts";
 
 export type StartingLog = Pick<LogExtent, "last" | "configuration" | "doubt">;
 type Logs = ReadonlyMap<ReplicaId, StartingLog>;

@@ -1,11 +1,11 @@
 /** Chooses the copy from which a replica set continues, and finds out what that copy may lack. Pure. */
-import { logIndex, term } from "../../../base/ids.js";
-import type { LogPosition, Member, QuorumSet } from "../../../core/consensus/types.js";
-import { maxOf } from "../folder-contents.js";
-import type { LogExtent } from "../replica-copy.js";
-import { electsLeader, type StartingLog } from "./elects-leader.js";
-import { hasEveryCommit, hasQuorum } from "./quorum.js";
-import type { PlacedCopy } from "./survey.js";
+import { logIndex, term } from "../../../base/ids.ts";
+import type { LogPosition, Member, QuorumSet } from "../../../core/consensus/types.ts";
+import { maxOf } from "../folder-contents.ts";
+import type { LogExtent } from "../replica-copy.ts";
+import { electsLeader, type StartingLog } from "./elects-leader.ts";
+import { hasEveryCommit, hasQuorum } from "./quorum.ts";
+import type { PlacedCopy } from "./survey.ts";
 
 export interface Source extends PlacedCopy {
   readonly log: LogExtent;

@@ -1,7 +1,7 @@
 /** States what a recovery keeps and loses. Pure. */
-import { COORDINATOR_TOPIC, coordinatorOf } from "../../../base/topics/coordinator-topic.js";
-import type { PartitionPlan } from "./plan-partitions.js";
-import { codeOf, type RecoveryPlan } from "./plan-recovery.js";
+import { COORDINATOR_TOPIC, coordinatorOf } from "../../../base/topics/coordinator-topic.ts";
+import type { PartitionPlan } from "./plan-partitions.ts";
+import { codeOf, type RecoveryPlan } from "./plan-recovery.ts";
 
 /**
  * - `none`: the survivors have every record that was acknowledged by a quorum.

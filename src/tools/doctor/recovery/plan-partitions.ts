@@ -1,13 +1,13 @@
 /** Decides how each partition continues after a recovery. Pure. */
-import type { NodeId, ReplicaId, ReplicaSetId } from "../../../base/ids.js";
-import { everyReplica } from "../../../core/cluster/metadata/partition-move.js";
-import type { StoredPartition } from "../../../core/cluster/metadata/partitions.js";
-import type { StoredTopic } from "../../../core/cluster/metadata/topics.js";
-import { membersOf } from "../../../core/consensus/configuration.js";
-import type { Member } from "../../../core/consensus/types.js";
-import { coreSettings } from "../../../server/config/settings.js";
-import { judgeCopies, type Source, type Verdict } from "./judge-copies.js";
-import type { PlacedCopy } from "./survey.js";
+import type { NodeId, ReplicaId, ReplicaSetId } from "../../../base/ids.ts";
+import { everyReplica } from "../../../core/cluster/metadata/partition-move.ts";
+import type { StoredPartition } from "../../../core/cluster/metadata/partitions.ts";
+import type { StoredTopic } from "../../../core/cluster/metadata/topics.ts";
+import { membersOf } from "../../../core/consensus/configuration.ts";
+import type { Member } from "../../../core/consensus/types.ts";
+import { coreSettings } from "../../../server/config/settings.ts";
+import { judgeCopies, type Source, type Verdict } from "./judge-copies.ts";
+import type { PlacedCopy } from "./survey.ts";
 
 export interface PartitionPlan extends Verdict {
   readonly topic: string;

@@ -3,22 +3,22 @@
  * `../README.md` says why it is safe.
  */
 import { createHash } from "node:crypto";
-import { QuireError } from "../../../base/errors.js";
-import { logIndex, METADATA_REPLICA_SET, type NodeId, type ReplicaSetId, replicaId, term } from "../../../base/ids.js";
-import { majority } from "../../../base/topics/quorum-settings.js";
-import { type FoundingRecord, metadataInitial } from "../../../core/cluster/formation/cluster-membership.js";
-import { isLost } from "../../../core/cluster/lost-broker.js";
-import type { MetadataState } from "../../../core/cluster/metadata/metadata-state.js";
-import { type StoredTopic, topicRowOf } from "../../../core/cluster/metadata/topics.js";
-import { membersOf } from "../../../core/consensus/configuration.js";
-import type { Configuration, SnapshotMeta } from "../../../core/consensus/types.js";
-import { createMetadata } from "../../../node/state-machines.js";
-import { brokersText } from "../finding.js";
-import { maxOf } from "../folder-contents.js";
-import { judgeCopies, type Verdict } from "./judge-copies.js";
-import { adopt, type PartitionPlan, type PartitionsSituation, planPartition } from "./plan-partitions.js";
-import { advancedCounters, recoveredBrokers } from "./recovered-metadata.js";
-import type { PlacedCopy, Survey } from "./survey.js";
+import { QuireError } from "../../../base/errors.ts";
+import { logIndex, METADATA_REPLICA_SET, type NodeId, type ReplicaSetId, replicaId, term } from "../../../base/ids.ts";
+import { majority } from "../../../base/topics/quorum-settings.ts";
+import { type FoundingRecord, metadataInitial } from "../../../core/cluster/formation/cluster-membership.ts";
+import { isLost } from "../../../core/cluster/lost-broker.ts";
+import type { MetadataState } from "../../../core/cluster/metadata/metadata-state.ts";
+import { type StoredTopic, topicRowOf } from "../../../core/cluster/metadata/topics.ts";
+import { membersOf } from "../../../core/consensus/configuration.ts";
+import type { Configuration, SnapshotMeta } from "../../../core/consensus/types.ts";
+import { createMetadata } from "../../../node/state-machines.ts";
+import { brokersText } from "../finding.ts";
+import { maxOf } from "../folder-contents.ts";
+import { judgeCopies, type Verdict } from "./judge-copies.ts";
+import { adopt, type PartitionPlan, type PartitionsSituation, planPartition } from "./plan-partitions.ts";
+import { advancedCounters, recoveredBrokers } from "./recovered-metadata.ts";
+import type { PlacedCopy, Survey } from "./survey.ts";
 
 export interface RecoveryPlan {
   /** The founding record of the recovered cluster, with its new id. */

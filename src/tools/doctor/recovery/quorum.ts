@@ -1,5 +1,5 @@
 /** Decides what the remaining voters of a replica set can do, and what they are certain to have. */
-import type { Configuration, Member, QuorumSet } from "../../../core/consensus/types.js";
+import type { Configuration, Member, QuorumSet } from "../../../core/consensus/types.ts";
 
 const setsOf = (configuration: Configuration): readonly QuorumSet[] =>
   configuration.incoming ? [configuration, configuration.incoming] : [configuration];

@@ -1,23 +1,23 @@
 /** Carries out `quire doctor survey` and `quire doctor recover` on the data folder of one broker. */
 import { readFile, stat } from "node:fs/promises";
-import { QuireError } from "../../../base/errors.js";
-import { noOpMetrics, silentLogger } from "../../../base/ports.js";
-import { systemPorts } from "../../../node/broker-ports.js";
-import { openDisk } from "../../../node/disk.js";
-import { loadPendingRecovery } from "../../../node/pending-recovery.js";
-import { explainUnusable } from "../../../node/unusable-folder.js";
-import type { Config } from "../../../server/config/settings.js";
-import { peerName } from "../check-network.js";
-import { isInUse, withDiskCopy } from "../disk-copy.js";
-import { peerAddresses } from "../examine.js";
-import { readContents } from "../folder-contents.js";
-import { openTransport } from "../open-transport.js";
-import { probeBroker } from "../probe-broker.js";
-import { applySteps } from "./apply-steps.js";
-import { type BrokerSteps, stepsOf } from "./broker-steps.js";
-import { type LossReport, lossReport } from "./loss-report.js";
-import { codeOf, planRecovery, type RecoveryPlan } from "./plan-recovery.js";
-import { decodeSurvey, encodeSurvey, isSameDisk, type Survey, sharedSurvey, surveyOf } from "./survey.js";
+import { QuireError } from "../../../base/errors.ts";
+import { noOpMetrics, silentLogger } from "../../../base/ports.ts";
+import { systemPorts } from "../../../node/broker-ports.ts";
+import { openDisk } from "../../../node/disk.ts";
+import { loadPendingRecovery } from "../../../node/pending-recovery.ts";
+import { explainUnusable } from "../../../node/unusable-folder.ts";
+import type { Config } from "../../../server/config/settings.ts";
+import { peerName } from "../check-network.ts";
+import { isInUse, withDiskCopy } from "../disk-copy.ts";
+import { peerAddresses } from "../examine.ts";
+import { readContents } from "../folder-contents.ts";
+import { openTransport } from "../open-transport.ts";
+import { probeBroker } from "../probe-broker.ts";
+import { applySteps } from "./apply-steps.ts";
+import { type BrokerSteps, stepsOf } from "./broker-steps.ts";
+import { type LossReport, lossReport } from "./loss-report.ts";
+import { codeOf, planRecovery, type RecoveryPlan } from "./plan-recovery.ts";
+import { decodeSurvey, encodeSurvey, isSameDisk, type Survey, sharedSurvey, surveyOf } from "./survey.ts";
 
 export interface RecoveryRequest {
   readonly config: Config;

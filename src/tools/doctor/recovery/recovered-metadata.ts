@@ -1,14 +1,14 @@
 /** Computes the sections of the cluster metadata that a recovery changes, except for the topics. Pure. */
-import { features, supports } from "../../../base/feature-level.js";
-import type { NodeId, ReplicaId } from "../../../base/ids.js";
-import { limits } from "../../../base/limits.js";
-import { lostIncarnation } from "../../../core/cluster/lost-broker.js";
-import type { Brokers, StoredBroker } from "../../../core/cluster/metadata/brokers.js";
-import type { MetadataSections } from "../../../core/cluster/metadata/metadata-sections.js";
-import { EPOCHS_PER_INIT } from "../../../core/cluster/metadata/producers.js";
-import { maxOf, type PartitionFacts } from "../folder-contents.js";
-import { newestEpochs } from "./skipped-epochs.js";
-import type { Survey } from "./survey.js";
+import { features, supports } from "../../../base/feature-level.ts";
+import type { NodeId, ReplicaId } from "../../../base/ids.ts";
+import { limits } from "../../../base/limits.ts";
+import { lostIncarnation } from "../../../core/cluster/lost-broker.ts";
+import type { Brokers, StoredBroker } from "../../../core/cluster/metadata/brokers.ts";
+import type { MetadataSections } from "../../../core/cluster/metadata/metadata-sections.ts";
+import { EPOCHS_PER_INIT } from "../../../core/cluster/metadata/producers.ts";
+import { maxOf, type PartitionFacts } from "../folder-contents.ts";
+import { newestEpochs } from "./skipped-epochs.ts";
+import type { Survey } from "./survey.ts";
 
 /**
  * How far counters jump beyond the highest known value, because the lost entries may have given further values to

@@ -1,6 +1,6 @@
 /** Finds the transactions of Kafka's clients that a partition has kept and their coordinator has lost. Pure. */
-import type { TransactionId } from "../../../base/transaction-id.js";
-import type { PartitionFacts } from "../folder-contents.js";
+import type { TransactionId } from "../../../base/transaction-id.ts";
+import type { PartitionFacts } from "../folder-contents.ts";
 
 /**
  * Returns the newest epoch of each producer in any of these partitions. A producer that has only used epoch 0 may be

@@ -3,15 +3,15 @@
  * from them.
  */
 
-import { QuireError } from "../../../base/errors.js";
-import { METADATA_REPLICA_SET, type NodeId, type ReplicaId } from "../../../base/ids.js";
-import type { FoundingRecord } from "../../../core/cluster/formation/cluster-membership.js";
-import { withoutAccessKeys } from "../../../core/cluster/metadata/access.js";
-import type { BrokerInfo } from "../../../core/cluster/view.js";
-import { decodeCheckedJson, encodeCheckedJson } from "../../../core/storage/checked-json.js";
-import type { Config } from "../../../server/config/settings.js";
-import { clientAddressOf, peerAddressOf } from "../check-network.js";
-import type { Copy, FolderContents } from "../folder-contents.js";
+import { QuireError } from "../../../base/errors.ts";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaId } from "../../../base/ids.ts";
+import type { FoundingRecord } from "../../../core/cluster/formation/cluster-membership.ts";
+import { withoutAccessKeys } from "../../../core/cluster/metadata/access.ts";
+import type { BrokerInfo } from "../../../core/cluster/view.ts";
+import { decodeCheckedJson, encodeCheckedJson } from "../../../core/storage/checked-json.ts";
+import type { Config } from "../../../server/config/settings.ts";
+import { clientAddressOf, peerAddressOf } from "../check-network.ts";
+import type { Copy, FolderContents } from "../folder-contents.ts";
 
 const FORMAT = "quire-survey-1";
 

@@ -1,8 +1,8 @@
 /** The rows of the manual's list that episodes meet. */
-import type { Difference } from "../../../support/finder/difference.js";
-import { fieldAt } from "../field-at.js";
-import { INTERNAL_ERROR_ROW } from "../internal-error-row.js";
-import type { Episode } from "./episode-subject.js";
+import type { Difference } from "../../../support/finder/difference.ts";
+import { fieldAt } from "../field-at.ts";
+import { INTERNAL_ERROR_ROW } from "../internal-error-row.ts";
+import type { Episode } from "./episode-subject.ts";
 
 const IDENTITY = /^start\.serverProperties\.(cluster_name|copyright|information|platform|product|version)$/;
 

@@ -3,16 +3,16 @@
  * passes between them.
  */
 import { inspect } from "node:util";
-import { Closed } from "../../../protocols/amqp/support/raw-client.js";
-import type { Dice } from "../../../support/finder/dice.js";
-import type { Pair } from "../../../support/finder/mismatch.js";
-import { type Match, onBoth, type Subject, type UntilAgreed } from "../../../support/finder/subject.js";
-import { type Brokers, commandOf, mustCall, ORIGINAL } from "../broker.js";
-import { EPISODE_ROWS } from "./episode-rows.js";
-import { expiry, idleness, redelivery, retry } from "./lifetimes.js";
-import { hashing, reply, stream } from "./routes.js";
-import { Scene, type Script } from "./scene.js";
-import { handshake, sizes } from "./sizes.js";
+import { Closed } from "../../../protocols/amqp/support/raw-client.ts";
+import type { Dice } from "../../../support/finder/dice.ts";
+import type { Pair } from "../../../support/finder/mismatch.ts";
+import { type Match, onBoth, type Subject, type UntilAgreed } from "../../../support/finder/subject.ts";
+import { type Brokers, commandOf, mustCall, ORIGINAL } from "../broker.ts";
+import { EPISODE_ROWS } from "./episode-rows.ts";
+import { expiry, idleness, redelivery, retry } from "./lifetimes.ts";
+import { hashing, reply, stream } from "./routes.ts";
+import { Scene, type Script } from "./scene.ts";
+import { handshake, sizes } from "./sizes.ts";
 
 const EPISODES_PER_SEED = 8;
 const EPISODE_MS = 10_000;

@@ -3,13 +3,13 @@
  * measured, and "never" ends in the watchdog.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Field, longField, textField } from "../../../../src/protocols/amqp/model/field-table.js";
-import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.js";
-import type { RawClient } from "../../../protocols/amqp/support/raw-client.js";
-import type { Dice } from "../../../support/finder/dice.js";
-import { until } from "../../../support/until.js";
-import { LONG_TTL_MS, messageProperties } from "../random-values.js";
-import { type QueueKind, queueKind, type Scene, type Script } from "./scene.js";
+import { type Field, longField, textField } from "../../../../src/protocols/amqp/model/field-table.ts";
+import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.ts";
+import type { RawClient } from "../../../protocols/amqp/support/raw-client.ts";
+import type { Dice } from "../../../support/finder/dice.ts";
+import { until } from "../../../support/until.ts";
+import { LONG_TTL_MS, messageProperties } from "../random-values.ts";
+import { type QueueKind, queueKind, type Scene, type Script } from "./scene.ts";
 
 /** Brokers round their times to milliseconds. */
 const ROUNDING_MS = 2;

@@ -1,9 +1,9 @@
 /** Streams, consistent hashing and direct reply-to. */
-import { type Field, type FieldValue, longField, textField } from "../../../../src/protocols/amqp/model/field-table.js";
-import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.js";
-import type { RawClient } from "../../../protocols/amqp/support/raw-client.js";
-import { messageProperties } from "../random-values.js";
-import { type QueueKind, queueKind, type Script } from "./scene.js";
+import { type Field, type FieldValue, longField, textField } from "../../../../src/protocols/amqp/model/field-table.ts";
+import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.ts";
+import type { RawClient } from "../../../protocols/amqp/support/raw-client.ts";
+import { messageProperties } from "../random-values.ts";
+import { type QueueKind, queueKind, type Script } from "./scene.ts";
 
 export interface Stream {
   readonly before: readonly MessageProperties[];

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
-import { type Field, textField } from "../../../../src/protocols/amqp/model/field-table.js";
-import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.js";
-import type { OpenOptions, PublishOptions, RawClient, Received } from "../../../protocols/amqp/support/raw-client.js";
-import type { Dice } from "../../../support/finder/dice.js";
-import { type Broker, dial, mustCall } from "../broker.js";
-import { comparable, plainTable } from "../comparable.js";
+import { type Field, textField } from "../../../../src/protocols/amqp/model/field-table.ts";
+import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.ts";
+import type { OpenOptions, PublishOptions, RawClient, Received } from "../../../protocols/amqp/support/raw-client.ts";
+import type { Dice } from "../../../support/finder/dice.ts";
+import { type Broker, dial, mustCall } from "../broker.ts";
+import { comparable, plainTable } from "../comparable.ts";
 
 /** One kind of episode. Its plan is plain data. */
 export interface Script<Plan> {

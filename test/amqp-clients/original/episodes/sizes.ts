@@ -1,12 +1,12 @@
 /** The handshake, and messages around the limits of frames and bodies. */
-import { PROTOCOL_HEADER } from "../../../../src/protocols/amqp/listener/codec/frames.js";
-import { textField } from "../../../../src/protocols/amqp/model/field-table.js";
-import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.js";
-import { headerFrameBytes } from "../../../../src/protocols/amqp/model/message-bytes.js";
-import { encodeTable } from "../../../../src/protocols/amqp/model/table-codec.js";
-import { plainTable } from "../comparable.js";
-import { padded } from "../renamed.js";
-import { type QueueKind, queueKind, type Script } from "./scene.js";
+import { PROTOCOL_HEADER } from "../../../../src/protocols/amqp/listener/codec/frames.ts";
+import { textField } from "../../../../src/protocols/amqp/model/field-table.ts";
+import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.ts";
+import { headerFrameBytes } from "../../../../src/protocols/amqp/model/message-bytes.ts";
+import { encodeTable } from "../../../../src/protocols/amqp/model/table-codec.ts";
+import { plainTable } from "../comparable.ts";
+import { padded } from "../renamed.ts";
+import { type QueueKind, queueKind, type Script } from "./scene.ts";
 
 const FRAME_BYTES = 131_072;
 const FRAME_OVERHEAD_BYTES = 8;

@@ -1,9 +1,9 @@
 /** Random bodies and queries of requests. A few of them are invalid. */
 import { createHash } from "node:crypto";
-import type { Dice } from "../../../support/finder/dice.js";
-import { LONG_TTL_MS } from "../random-values.js";
-import { padded } from "../renamed.js";
-import { DEAD, EXCHANGES } from "./step.js";
+import type { Dice } from "../../../support/finder/dice.ts";
+import { LONG_TTL_MS } from "../random-values.ts";
+import { padded } from "../renamed.ts";
+import { DEAD, EXCHANGES } from "./step.ts";
 
 type Json = Record<string, unknown>;
 

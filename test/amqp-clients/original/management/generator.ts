@@ -1,12 +1,12 @@
-import type { Method } from "../../../../src/protocols/amqp/listener/codec/methods.js";
-import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
-import { methodOf } from "../../../protocols/amqp/support/raw-client.js";
-import type { Dice } from "../../../support/finder/dice.js";
-import { fieldAt } from "../field-at.js";
-import { messageProperties } from "../random-values.js";
-import { padded } from "../renamed.js";
-import * as bodies from "./bodies.js";
-import type { Model } from "./model.js";
+import type { Method } from "../../../../src/protocols/amqp/listener/codec/methods.ts";
+import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.ts";
+import { methodOf } from "../../../protocols/amqp/support/raw-client.ts";
+import type { Dice } from "../../../support/finder/dice.ts";
+import { fieldAt } from "../field-at.ts";
+import { messageProperties } from "../random-values.ts";
+import { padded } from "../renamed.ts";
+import * as bodies from "./bodies.ts";
+import type { Model } from "./model.ts";
 import {
   type Action,
   CLIENT_CHANNEL,
@@ -20,7 +20,7 @@ import {
   type Request,
   type Step,
   USERS,
-} from "./step.js";
+} from "./step.ts";
 
 /** Each sequence prefers one of these, because its objects must meet. */
 export const THEMES = ["topology", "messages", "access"] as const;

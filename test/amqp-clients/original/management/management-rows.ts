@@ -1,14 +1,14 @@
 /** The rows of the manual's list that are about the management API. */
 
 import { isDeepStrictEqual } from "node:util";
-import { fieldOf, stringOf } from "../../../../src/protocols/amqp/model/field-table.js";
-import type { Difference } from "../../../support/finder/difference.js";
-import type { Mismatch } from "../../../support/finder/mismatch.js";
-import { fieldAt } from "../field-at.js";
-import { INTERNAL_ERROR_ROW } from "../internal-error-row.js";
-import { isLeftOut } from "./left-out.js";
-import type { Model } from "./model.js";
-import { HOME, type Request, type Step } from "./step.js";
+import { fieldOf, stringOf } from "../../../../src/protocols/amqp/model/field-table.ts";
+import type { Difference } from "../../../support/finder/difference.ts";
+import type { Mismatch } from "../../../support/finder/mismatch.ts";
+import { fieldAt } from "../field-at.ts";
+import { INTERNAL_ERROR_ROW } from "../internal-error-row.ts";
+import { isLeftOut } from "./left-out.ts";
+import type { Model } from "./model.ts";
+import { HOME, type Request, type Step } from "./step.ts";
 
 interface Row extends Difference<Step> {
   /** Whether the step is left out, because the brokers would differ afterwards without a sign in their answers. */

@@ -1,15 +1,15 @@
 /** Calls the management API, mixed with AMQP methods on the same objects. */
-import type { Dice } from "../../../support/finder/dice.js";
-import type { Pair } from "../../../support/finder/mismatch.js";
-import { type Match, onBoth, type Subject, type UntilAgreed } from "../../../support/finder/subject.js";
-import { until, WAIT_MS_MAX } from "../../../support/until.js";
-import { type Brokers, commandOf, ORIGINAL } from "../broker.js";
-import { MATCH, renamed } from "../renamed.js";
-import { Generator, THEMES } from "./generator.js";
-import { isExcluded, MANAGEMENT_ROWS } from "./management-rows.js";
-import { Model } from "./model.js";
-import { Side } from "./side.js";
-import { CLIENT_CONNECTION, type Step, verbOf } from "./step.js";
+import type { Dice } from "../../../support/finder/dice.ts";
+import type { Pair } from "../../../support/finder/mismatch.ts";
+import { type Match, onBoth, type Subject, type UntilAgreed } from "../../../support/finder/subject.ts";
+import { until, WAIT_MS_MAX } from "../../../support/until.ts";
+import { type Brokers, commandOf, ORIGINAL } from "../broker.ts";
+import { MATCH, renamed } from "../renamed.ts";
+import { Generator, THEMES } from "./generator.ts";
+import { isExcluded, MANAGEMENT_ROWS } from "./management-rows.ts";
+import { Model } from "./model.ts";
+import { Side } from "./side.ts";
+import { CLIENT_CONNECTION, type Step, verbOf } from "./step.ts";
 
 const STEPS_PER_SEED = 50;
 

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { fieldAt } from "../field-at.js";
-import { HOME, type Request, type Step, verbOf } from "./step.js";
+import { fieldAt } from "../field-at.ts";
+import { HOME, type Request, type Step, verbOf } from "./step.ts";
 
 /** What the generator knows. It follows RabbitMQ's answers, and predicts nothing. */
 export class Model {

@@ -1,11 +1,11 @@
 import type { Socket } from "node:net";
-import { METHODS, type MethodKind } from "../../../../src/protocols/amqp/listener/codec/methods.js";
-import { Closed, type RawClient, type Received } from "../../../protocols/amqp/support/raw-client.js";
-import { type ApiAnswer, type Broker, callApi, dial, mustCall } from "../broker.js";
-import { comparable, inAnyOrder } from "../comparable.js";
-import { fieldAt } from "../field-at.js";
-import { MATCH, renamed } from "../renamed.js";
-import { steadyJson, withoutHash } from "./steady.js";
+import { METHODS, type MethodKind } from "../../../../src/protocols/amqp/listener/codec/methods.ts";
+import { Closed, type RawClient, type Received } from "../../../protocols/amqp/support/raw-client.ts";
+import { type ApiAnswer, type Broker, callApi, dial, mustCall } from "../broker.ts";
+import { comparable, inAnyOrder } from "../comparable.ts";
+import { fieldAt } from "../field-at.ts";
+import { MATCH, renamed } from "../renamed.ts";
+import { steadyJson, withoutHash } from "./steady.ts";
 import {
   CLIENT_CONNECTION,
   DEAD,
@@ -17,7 +17,7 @@ import {
   type Visit,
   verbOf,
   WITNESS,
-} from "./step.js";
+} from "./step.ts";
 
 const ESCAPES = {
   usual: encodeURIComponent,

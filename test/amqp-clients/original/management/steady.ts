@@ -1,6 +1,6 @@
 /** Removes from the JSON of the API what depends on time, on the machine, or on other sequences. */
-import { fieldAt } from "../field-at.js";
-import type { Request } from "./step.js";
+import { fieldAt } from "../field-at.ts";
+import type { Request } from "./step.ts";
 
 /** Only the type of these fields is compared. */
 const VARYING = new Set(["node", "rate", "connected_at", "time", "ports", "rabbitmq_version", "product_version"]);

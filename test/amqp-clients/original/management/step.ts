@@ -1,5 +1,5 @@
-import type { Content, Method } from "../../../../src/protocols/amqp/listener/codec/methods.js";
-import { MATCH } from "../renamed.js";
+import type { Content, Method } from "../../../../src/protocols/amqp/listener/codec/methods.ts";
+import { MATCH } from "../renamed.ts";
 
 export interface Request {
   readonly kind: "request";

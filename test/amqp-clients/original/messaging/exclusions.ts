@@ -1,12 +1,12 @@
 /** The operations that are not generated, each with its reason. Every other answer must be equal. */
-import { fieldOf, stringOf } from "../../../../src/protocols/amqp/model/field-table.js";
-import { queueRulesOf } from "../../../../src/protocols/amqp/model/queue-rules.js";
-import { keysIn } from "../../../../src/protocols/amqp/model/routing-keys.js";
-import type { QueueRules } from "../../../../src/protocols/amqp/model/topology.js";
-import type { Difference } from "../../../support/finder/difference.js";
-import { fieldAt } from "../field-at.js";
-import type { Model, QueueModel } from "./model.js";
-import { connectionOf, type Operation, type Style } from "./operation.js";
+import { fieldOf, stringOf } from "../../../../src/protocols/amqp/model/field-table.ts";
+import { queueRulesOf } from "../../../../src/protocols/amqp/model/queue-rules.ts";
+import { keysIn } from "../../../../src/protocols/amqp/model/routing-keys.ts";
+import type { QueueRules } from "../../../../src/protocols/amqp/model/topology.ts";
+import type { Difference } from "../../../support/finder/difference.ts";
+import { fieldAt } from "../field-at.ts";
+import type { Model, QueueModel } from "./model.ts";
+import { connectionOf, type Operation, type Style } from "./operation.ts";
 
 interface Case extends Operation, Style {
   readonly model: Model;

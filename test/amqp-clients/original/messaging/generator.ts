@@ -1,11 +1,11 @@
-import type { Method } from "../../../../src/protocols/amqp/listener/codec/methods.js";
-import { type Field, fieldOf, longField, textField } from "../../../../src/protocols/amqp/model/field-table.js";
-import { methodOf } from "../../../protocols/amqp/support/raw-client.js";
-import type { Dice } from "../../../support/finder/dice.js";
-import { bindingArguments, bindingKey, limitArguments, messageProperties, routingKey } from "../random-values.js";
-import { isExcluded } from "./exclusions.js";
-import type { ChannelModel, Model } from "./model.js";
-import { CHANNELS, type Names, type Operation, type Style } from "./operation.js";
+import type { Method } from "../../../../src/protocols/amqp/listener/codec/methods.ts";
+import { type Field, fieldOf, longField, textField } from "../../../../src/protocols/amqp/model/field-table.ts";
+import { methodOf } from "../../../protocols/amqp/support/raw-client.ts";
+import type { Dice } from "../../../support/finder/dice.ts";
+import { bindingArguments, bindingKey, limitArguments, messageProperties, routingKey } from "../random-values.ts";
+import { isExcluded } from "./exclusions.ts";
+import type { ChannelModel, Model } from "./model.ts";
+import { CHANNELS, type Names, type Operation, type Style } from "./operation.ts";
 
 type Draw = (channel: ChannelModel, at: number) => Method | Omit<Operation, "channel"> | undefined;
 

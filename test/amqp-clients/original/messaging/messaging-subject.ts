@@ -1,15 +1,15 @@
 /** Publishes, consumes, settles and routes on four channels, and inspects all queues after each operation. */
-import type { Dice } from "../../../support/finder/dice.js";
-import type { Pair } from "../../../support/finder/mismatch.js";
-import { type Match, onBoth, type Subject, type UntilAgreed } from "../../../support/finder/subject.js";
-import { WAIT_MS_MAX } from "../../../support/until.js";
-import { type Brokers, commandOf, ORIGINAL } from "../broker.js";
-import { MATCH, renamed } from "../renamed.js";
-import { isExcluded, MESSAGING_ROWS } from "./exclusions.js";
-import { Generator } from "./generator.js";
-import { Model } from "./model.js";
-import { type Names, namesOf, type Operation, type Style, styleOf } from "./operation.js";
-import { Side } from "./side.js";
+import type { Dice } from "../../../support/finder/dice.ts";
+import type { Pair } from "../../../support/finder/mismatch.ts";
+import { type Match, onBoth, type Subject, type UntilAgreed } from "../../../support/finder/subject.ts";
+import { WAIT_MS_MAX } from "../../../support/until.ts";
+import { type Brokers, commandOf, ORIGINAL } from "../broker.ts";
+import { MATCH, renamed } from "../renamed.ts";
+import { isExcluded, MESSAGING_ROWS } from "./exclusions.ts";
+import { Generator } from "./generator.ts";
+import { Model } from "./model.ts";
+import { type Names, namesOf, type Operation, type Style, styleOf } from "./operation.ts";
+import { Side } from "./side.ts";
 
 const OPERATIONS_PER_SEED = 120;
 /** Unless they are refused, these methods change no queue, so nothing needs to be inspected. */

@@ -1,7 +1,7 @@
-import type { Method } from "../../../../src/protocols/amqp/listener/codec/methods.js";
-import { fieldOf, stringOf } from "../../../../src/protocols/amqp/model/field-table.js";
-import type { Received } from "../../../protocols/amqp/support/raw-client.js";
-import { CHANNELS, connectionOf, type Names, type Operation } from "./operation.js";
+import type { Method } from "../../../../src/protocols/amqp/listener/codec/methods.ts";
+import { fieldOf, stringOf } from "../../../../src/protocols/amqp/model/field-table.ts";
+import type { Received } from "../../../protocols/amqp/support/raw-client.ts";
+import { CHANNELS, connectionOf, type Names, type Operation } from "./operation.ts";
 
 export interface QueueModel {
   readonly declaration: Method<"queue.declare">;

@@ -1,4 +1,4 @@
-import type { Content, Method } from "../../../../src/protocols/amqp/listener/codec/methods.js";
+import type { Content, Method } from "../../../../src/protocols/amqp/listener/codec/methods.ts";
 
 export const CONNECTIONS = 3;
 /** The channels of all connections are numbered from 0. The first connection has two. */

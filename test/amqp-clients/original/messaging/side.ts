@@ -1,11 +1,11 @@
-import { METHODS, type Method, type MethodKind } from "../../../../src/protocols/amqp/listener/codec/methods.js";
-import { textField } from "../../../../src/protocols/amqp/model/field-table.js";
-import { Closed, type Fields, type RawClient, type Received } from "../../../protocols/amqp/support/raw-client.js";
-import { type Broker, dial, mustCall } from "../broker.js";
-import { comparable, inAnyOrder } from "../comparable.js";
-import { renamed } from "../renamed.js";
-import type { Model } from "./model.js";
-import { CHANNELS, CONNECTIONS, connectionOf, type Names, type Operation } from "./operation.js";
+import { METHODS, type Method, type MethodKind } from "../../../../src/protocols/amqp/listener/codec/methods.ts";
+import { textField } from "../../../../src/protocols/amqp/model/field-table.ts";
+import { Closed, type Fields, type RawClient, type Received } from "../../../protocols/amqp/support/raw-client.ts";
+import { type Broker, dial, mustCall } from "../broker.ts";
+import { comparable, inAnyOrder } from "../comparable.ts";
+import { renamed } from "../renamed.ts";
+import type { Model } from "./model.ts";
+import { CHANNELS, CONNECTIONS, connectionOf, type Names, type Operation } from "./operation.ts";
 
 /** The channel on which each connection inspects queues and exchanges. */
 const PROBE = 9;

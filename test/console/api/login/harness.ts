@@ -1,11 +1,11 @@
 import type { TestContext } from "node:test";
-import type { AccessRule } from "../../../../src/base/access/access.js";
-import { silentLogger } from "../../../../src/base/ports.js";
-import { type ConnectOptions, type Quire, QuireError } from "../../../../src/client/index.js";
-import type { ConsoleSecurity } from "../../../../src/console/console-security.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { ask } from "../../server/harness.js";
-import { serveApi } from "../harness.js";
+import type { AccessRule } from "../../../../src/base/access/access.ts";
+import { silentLogger } from "../../../../src/base/ports.ts";
+import { type ConnectOptions, type Quire, QuireError } from "../../../../src/client/index.ts";
+import type { ConsoleSecurity } from "../../../../src/console/console-security.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { ask } from "../../server/harness.ts";
+import { serveApi } from "../harness.ts";
 
 /** A cluster that knows users. Its list of topics names the caller. */
 export class FakeUsers {

@@ -7,14 +7,14 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { silentLogger } from "../../../../src/base/ports.js";
-import { OpenIdProvider } from "../../../../src/console/api/login/openid-provider.js";
-import type { OpenIdSettings } from "../../../../src/console/console-security.js";
-import { JwtLogins, type JwtSettings } from "../../../../src/server/security/logins/jwt-logins.js";
-import { JwtVerifier } from "../../../../src/server/security/logins/jwt-verifier.js";
-import { signingKey } from "../../../server/security/logins/mock-provider.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { LoginProvider, type Traits } from "./login-provider.js";
+import { silentLogger } from "../../../../src/base/ports.ts";
+import { OpenIdProvider } from "../../../../src/console/api/login/openid-provider.ts";
+import type { OpenIdSettings } from "../../../../src/console/console-security.ts";
+import { JwtLogins, type JwtSettings } from "../../../../src/server/security/logins/jwt-logins.ts";
+import { JwtVerifier } from "../../../../src/server/security/logins/jwt-verifier.ts";
+import { signingKey } from "../../../server/security/logins/mock-provider.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { LoginProvider, type Traits } from "./login-provider.ts";
 
 const [CLIENT, SECRET] = ["1-a.apps.example", "a-b_c"];
 const hasScope = (query: URLSearchParams, scope: string): boolean =>

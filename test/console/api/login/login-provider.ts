@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
-import { signingKey } from "../../../server/security/logins/mock-provider.js";
+import { signingKey } from "../../../server/security/logins/mock-provider.ts";
 
 const key = await signingKey("login");
 

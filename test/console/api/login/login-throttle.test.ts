@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LoginThrottle } from "../../../../src/console/api/login/login-throttle.js";
-import { FakeClock } from "../../../support/fake-clock.js";
+import { LoginThrottle } from "../../../../src/console/api/login/login-throttle.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
 
 test("failures slow one IPv4 address or one IPv6 network, and a success forgives only itself", () => {
   const clock = new FakeClock();

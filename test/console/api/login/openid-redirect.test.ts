@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { claimsOf } from "../../../../src/console/api/login/token-answer.js";
-import type { OpenIdSettings } from "../../../../src/console/console-security.js";
-import { serveLogins } from "./harness.js";
-import { LoginProvider } from "./login-provider.js";
+import { claimsOf } from "../../../../src/console/api/login/token-answer.ts";
+import type { OpenIdSettings } from "../../../../src/console/console-security.ts";
+import { serveLogins } from "./harness.ts";
+import { LoginProvider } from "./login-provider.ts";
 
 /** The headers of a browser behind a proxy with HTTPS. */
 const PROXIED = { host: "quire.example", origin: "https://quire.example" };

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/client/index.js";
-import { until } from "../../../client/harness.js";
-import { serveLogins } from "./harness.js";
+import { QuireError } from "../../../../src/client/index.ts";
+import { until } from "../../../client/harness.ts";
+import { serveLogins } from "./harness.ts";
 
 const BEARER = { authorization: "Bearer quire_token" };
 const BASIC = { authorization: `Basic ${btoa("bob:secret of bob")}` };

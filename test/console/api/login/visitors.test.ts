@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/client/index.js";
-import { gate, until } from "../../../client/harness.js";
-import { ADA, BOB, serveLogins } from "./harness.js";
+import { QuireError } from "../../../../src/client/index.ts";
+import { gate, until } from "../../../client/harness.ts";
+import { ADA, BOB, serveLogins } from "./harness.ts";
 
 const MINUTE_MS = 60_000;
 

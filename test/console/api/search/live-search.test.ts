@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { systemClock } from "../../../../src/base/system-ports.js";
-import { text } from "../../../../src/client/index.js";
-import { followNewest } from "../../../../src/console/api/search/live-search.js";
-import { startTestCluster } from "../../../../src/testing/index.js";
-import { connected, gate, until } from "../../../client/harness.js";
-import { TurnClock } from "../../../support/turn-clock.js";
-import { serveApi } from "../harness.js";
+import { systemClock } from "../../../../src/base/system-ports.ts";
+import { text } from "../../../../src/client/index.ts";
+import { followNewest } from "../../../../src/console/api/search/live-search.ts";
+import { startTestCluster } from "../../../../src/testing/index.ts";
+import { connected, gate, until } from "../../../client/harness.ts";
+import { TurnClock } from "../../../support/turn-clock.ts";
+import { serveApi } from "../harness.ts";
 
 test("a live search whose reader ends while the browser is slow writes nothing after its own end", async (context) => {
   const { cluster, quire } = await connected(context);

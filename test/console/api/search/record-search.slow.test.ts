@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.js";
-import { text } from "../../../../src/client/index.js";
-import type { FoundRecord, SearchLine } from "../../../../src/console/api/messages.js";
-import { connected, until } from "../../../client/harness.js";
-import { resumeOf, serveApi } from "../harness.js";
+import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.ts";
+import { text } from "../../../../src/client/index.ts";
+import type { FoundRecord, SearchLine } from "../../../../src/console/api/messages.ts";
+import { connected, until } from "../../../client/harness.ts";
+import { resumeOf, serveApi } from "../harness.ts";
 
 const values = (records: readonly FoundRecord[]): string[] => records.map(({ value }) => value.preview);
 const numbers = (from: number, to: number): string[] => {

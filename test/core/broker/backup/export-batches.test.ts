@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import { exportCarried } from "../../../../src/core/broker/backup/export-batches.js";
-import { encodeCarried } from "../../../../src/core/broker/queues/state/carried-entry.js";
-import type { Replica } from "../../../../src/core/replica/replica-ports.js";
-import { recordCodec } from "../../../../src/node/record-codec.js";
-import { RecordsEncoder } from "../../../../src/wire/codecs/records-codec.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
-import { Partition } from "../queues/state/partition.js";
+import { EntryKind } from "../../../../src/base/records/entry-kind.ts";
+import { exportCarried } from "../../../../src/core/broker/backup/export-batches.ts";
+import { encodeCarried } from "../../../../src/core/broker/queues/state/carried-entry.ts";
+import type { Replica } from "../../../../src/core/replica/replica-ports.ts";
+import { recordCodec } from "../../../../src/node/record-codec.ts";
+import { RecordsEncoder } from "../../../../src/wire/codecs/records-codec.ts";
+import { immediateLane } from "../../../support/immediate-lane.ts";
+import { Partition } from "../queues/state/partition.ts";
 
 test("the batch of a carried record states the record's own timestamp as its largest", async () => {
   const partition = new Partition();

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { finishedJobs } from "../../../../src/core/broker/backup/finished-jobs.js";
-import { GroupState } from "../../../../src/core/broker/queues/state/group-state.js";
-import { GroupSteps } from "../../../../src/core/broker/queues/state/group-steps.js";
-import type { FinishedJobs } from "../../../../src/core/broker/queues/state/queue-steps.js";
+import { finishedJobs } from "../../../../src/core/broker/backup/finished-jobs.ts";
+import { GroupState } from "../../../../src/core/broker/queues/state/group-state.ts";
+import { GroupSteps } from "../../../../src/core/broker/queues/state/group-steps.ts";
+import type { FinishedJobs } from "../../../../src/core/broker/queues/state/queue-steps.ts";
 
 const restore = (group: GroupState, jobs: FinishedJobs, nextOffset = 0) =>
   new GroupSteps(group, { term: 1, timeMs: 0, nextOffset, observer: undefined }).apply({

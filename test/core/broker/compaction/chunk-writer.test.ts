@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ChunkDirectory } from "../../../../src/core/broker/compaction/chunk-directory.js";
-import { findState } from "../../../../src/core/broker/partition/partition-state.js";
-import { CompactedCluster } from "./compacted-cluster.js";
+import { ChunkDirectory } from "../../../../src/core/broker/compaction/chunk-directory.ts";
+import { findState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { CompactedCluster } from "./compacted-cluster.ts";
 
 const HOUR_MS = 3_600_000;
 

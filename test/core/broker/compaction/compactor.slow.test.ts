@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { offset } from "../../../../src/base/ids.js";
-import { KIB, MIB } from "../../../../src/base/limits.js";
-import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import type { CompactorOptions } from "../../../../src/core/broker/compaction/compactor.js";
-import { PassState } from "../../../../src/core/broker/compaction/pass-state.js";
-import { encodeSteps as encodeMarkers } from "../../../../src/core/broker/formats/steps-codec.js";
-import { findState } from "../../../../src/core/broker/partition/partition-state.js";
-import { encodeSteps, type QueueStep } from "../../../../src/core/broker/queues/state/queue-steps.js";
-import { countAbsent } from "../../../../src/core/broker/readable-range.js";
-import type { Proposal } from "../../../../src/core/replica/replica-ports.js";
-import { MemoryMetrics } from "../../../support/memory-metrics.js";
-import { SET } from "../../replica/replica-cluster.js";
-import { AT, CompactedCluster, keyedBatch, REST_MS } from "./compacted-cluster.js";
+import { offset } from "../../../../src/base/ids.ts";
+import { KIB, MIB } from "../../../../src/base/limits.ts";
+import { EntryKind } from "../../../../src/base/records/entry-kind.ts";
+import type { CompactorOptions } from "../../../../src/core/broker/compaction/compactor.ts";
+import { PassState } from "../../../../src/core/broker/compaction/pass-state.ts";
+import { encodeSteps as encodeMarkers } from "../../../../src/core/broker/formats/steps-codec.ts";
+import { findState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { encodeSteps, type QueueStep } from "../../../../src/core/broker/queues/state/queue-steps.ts";
+import { countAbsent } from "../../../../src/core/broker/readable-range.ts";
+import type { Proposal } from "../../../../src/core/replica/replica-ports.ts";
+import { MemoryMetrics } from "../../../support/memory-metrics.ts";
+import { SET } from "../../replica/replica-cluster.ts";
+import { AT, CompactedCluster, keyedBatch, REST_MS } from "./compacted-cluster.ts";
 
 const HOUR_MS = 3_600_000;
 const times = <Item>(count: number, item: (at: number) => Item): Item[] =>

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crc32 } from "../../../../src/base/algorithms/crc32.js";
-import { encodeJobIndex } from "../../../../src/core/broker/formats/job-index.js";
-import { clusterWithTopic } from "../../../testing/support.js";
-import { PLAIN } from "../queues/state/partition.js";
-import { CompactedCluster, keyedBatch } from "./compacted-cluster.js";
+import { crc32 } from "../../../../src/base/algorithms/crc32.ts";
+import { encodeJobIndex } from "../../../../src/core/broker/formats/job-index.ts";
+import { clusterWithTopic } from "../../../testing/support.ts";
+import { PLAIN } from "../queues/state/partition.ts";
+import { CompactedCluster, keyedBatch } from "./compacted-cluster.ts";
 
 function duplicates(...records: readonly string[]) {
   const bytes = encodeJobIndex({

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { systemRandom } from "../../../../src/base/system-ports.js";
-import { HASH_WORDS, KeyHash, newKeySecret } from "../../../../src/core/broker/compaction/key-hash.js";
-import { KeyMap } from "../../../../src/core/broker/compaction/key-map.js";
+import { systemRandom } from "../../../../src/base/system-ports.ts";
+import { HASH_WORDS, KeyHash, newKeySecret } from "../../../../src/core/broker/compaction/key-hash.ts";
+import { KeyMap } from "../../../../src/core/broker/compaction/key-map.ts";
 
 function hashOf(hash: KeyHash, key: Uint8Array): Int32Array {
   const words = new Int32Array(HASH_WORDS);

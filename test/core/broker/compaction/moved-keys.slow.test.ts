@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import type { TopicSettings } from "../../../../src/client/index.js";
-import { MovedKeys } from "../../../../src/core/broker/compaction/moved-keys.js";
-import { Relatives } from "../../../../src/core/broker/compaction/relatives.js";
-import { LocalView } from "../../../../src/core/cluster/local-view.js";
-import { startTestCluster, type TestClusterOptions } from "../../../../src/testing/index.js";
-import { callUnary } from "../../../../src/wire/call.js";
-import { produceService, transactionService } from "../../../../src/wire/services.js";
-import { Scenario } from "../../../simulation/scenarios/scenario.js";
-import { grow } from "../../../support/growth.js";
-import { keyOf, valuesIn } from "../../../support/keyed-values.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import type { TopicSettings } from "../../../../src/client/index.ts";
+import { MovedKeys } from "../../../../src/core/broker/compaction/moved-keys.ts";
+import { Relatives } from "../../../../src/core/broker/compaction/relatives.ts";
+import { LocalView } from "../../../../src/core/cluster/local-view.ts";
+import { startTestCluster, type TestClusterOptions } from "../../../../src/testing/index.ts";
+import { callUnary } from "../../../../src/wire/call.ts";
+import { produceService, transactionService } from "../../../../src/wire/services.ts";
+import { Scenario } from "../../../simulation/scenarios/scenario.ts";
+import { grow } from "../../../support/growth.ts";
+import { keyOf, valuesIn } from "../../../support/keyed-values.ts";
 
 const HOUR_MS = 3_600_000;
 /** The partitions of these keys among 1, 2 and 4 are: 0 0 0, 0 1 1, 0 0 2, and 0 1 3. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Turn } from "../../../../src/core/broker/read/read-pace.js";
-import { CompactedCluster, REST_MS } from "./compacted-cluster.js";
+import type { Turn } from "../../../../src/core/broker/read/read-pace.ts";
+import { CompactedCluster, REST_MS } from "./compacted-cluster.ts";
 
 test("a pass waits while the pace withholds its turn, and reports the bytes of each turn", async () => {
   const cluster = await CompactedCluster.start();

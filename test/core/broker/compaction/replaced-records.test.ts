@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ReplacedRecords } from "../../../../src/core/broker/compaction/replaced-records.js";
+import { ReplacedRecords } from "../../../../src/core/broker/compaction/replaced-records.ts";
 
 test("only the offsets that were added within the range are replaced", () => {
   const from = 2 ** 40;

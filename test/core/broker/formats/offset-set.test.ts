@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ByteReader, ByteWriter } from "../../../../src/core/broker/formats/bytes.js";
-import { OffsetSet } from "../../../../src/core/broker/formats/offset-set.js";
-import * as fc from "../../../support/fast-check.js";
+import { ByteReader, ByteWriter } from "../../../../src/core/broker/formats/bytes.ts";
+import { OffsetSet } from "../../../../src/core/broker/formats/offset-set.ts";
+import * as fc from "../../../support/fast-check.ts";
 
 /** Offsets around the border between two blocks, beyond 32 bits. */
 const FIRST = 2 ** 40 - 40;

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { offset } from "../../../../src/base/ids.js";
-import { limits } from "../../../../src/base/limits.js";
-import { GroupOffsetTable } from "../../../../src/core/broker/group-offsets/group-offset-table.js";
+import { offset } from "../../../../src/base/ids.ts";
+import { limits } from "../../../../src/base/limits.ts";
+import { GroupOffsetTable } from "../../../../src/core/broker/group-offsets/group-offset-table.ts";
 import type {
   GroupOffsetChange,
   GroupOffsetsEntry,
-} from "../../../../src/core/broker/group-offsets/group-offsets-entry.js";
-import * as fc from "../../../support/fast-check.js";
+} from "../../../../src/core/broker/group-offsets/group-offsets-entry.ts";
+import * as fc from "../../../support/fast-check.ts";
 
 const END = offset(100);
 

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { offset } from "../../../../src/base/ids.js";
-import { limits } from "../../../../src/base/limits.js";
+import { offset } from "../../../../src/base/ids.ts";
+import { limits } from "../../../../src/base/limits.ts";
 import {
   decodeGroupOffsetsEntry,
   encodeGroupOffsetsEntry,
   type GroupOffsetChange,
   groupOffsetChangeBytes,
-} from "../../../../src/core/broker/group-offsets/group-offsets-entry.js";
-import * as fc from "../../../support/fast-check.js";
-import { refusal } from "../../../support/refusals.js";
+} from "../../../../src/core/broker/group-offsets/group-offsets-entry.ts";
+import * as fc from "../../../support/fast-check.ts";
+import { refusal } from "../../../support/refusals.ts";
 
 const group = fc.stringMatching(/^[a-z0-9._-]{1,249}$/);
 const number = fc.maxSafeNat();

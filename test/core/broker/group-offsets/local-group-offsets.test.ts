@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { offset } from "../../../../src/base/ids.js";
-import { limits } from "../../../../src/base/limits.js";
-import { encodeSteps } from "../../../../src/core/broker/formats/steps-codec.js";
-import { decodeGroupOffsetsEntry } from "../../../../src/core/broker/group-offsets/group-offsets-entry.js";
-import { groupOffsetsModule } from "../../../../src/core/broker/group-offsets/group-offsets-module.js";
-import { EntryKind } from "../../../../src/core/replica/replica-ports.js";
-import { settle } from "../../../support/fake-clock.js";
-import { refusal } from "../../../support/refusals.js";
-import { AT, fixture } from "../fixture.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { offset } from "../../../../src/base/ids.ts";
+import { limits } from "../../../../src/base/limits.ts";
+import { encodeSteps } from "../../../../src/core/broker/formats/steps-codec.ts";
+import { decodeGroupOffsetsEntry } from "../../../../src/core/broker/group-offsets/group-offsets-entry.ts";
+import { groupOffsetsModule } from "../../../../src/core/broker/group-offsets/group-offsets-module.ts";
+import { EntryKind } from "../../../../src/core/replica/replica-ports.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { refusal } from "../../../support/refusals.ts";
+import { AT, fixture } from "../fixture.ts";
 
 /** Four records, written at 1,000 to 4,000 ms, of a partition that member `m` of `billing` owns. */
 function owned(change: Parameters<typeof fixture>[0] = {}) {

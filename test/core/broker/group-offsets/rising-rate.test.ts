@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RisingRate } from "../../../../src/core/broker/group-offsets/rising-rate.js";
+import { RisingRate } from "../../../../src/core/broker/group-offsets/rising-rate.ts";
 
 test("a rate covers the last half minute and nothing before it", () => {
   const rate = new RisingRate(0, 0);

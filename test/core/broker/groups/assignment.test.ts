@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { matcher } from "../../../../src/base/algorithms/matcher.js";
-import { type ReplicaSetId, replicaSetId } from "../../../../src/base/ids.js";
-import type { Sliced } from "../../../../src/base/scheduler/sliced.js";
-import { type AssignmentInput, assign, type TargetAssignment } from "../../../../src/core/broker/groups/assignment.js";
-import { assignmentInput } from "../../../../src/core/broker/groups/assignment-input.js";
-import type { AssignmentStrategy } from "../../../../src/core/cluster/group-info.js";
-import * as fc from "../../../support/fast-check.js";
+import { matcher } from "../../../../src/base/algorithms/matcher.ts";
+import { type ReplicaSetId, replicaSetId } from "../../../../src/base/ids.ts";
+import type { Sliced } from "../../../../src/base/scheduler/sliced.ts";
+import { type AssignmentInput, assign, type TargetAssignment } from "../../../../src/core/broker/groups/assignment.ts";
+import { assignmentInput } from "../../../../src/core/broker/groups/assignment-input.ts";
+import type { AssignmentStrategy } from "../../../../src/core/cluster/group-info.ts";
+import * as fc from "../../../support/fast-check.ts";
 
 function finish<T>(sliced: Sliced<T>): T {
   for (;;) {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId } from "../../../../src/base/ids.js";
-import { mayCoordinate } from "../../../../src/core/broker/groups/choose-coordinator.js";
-import { FakeView } from "../../../support/fake-view.js";
+import { nodeId } from "../../../../src/base/ids.ts";
+import { mayCoordinate } from "../../../../src/core/broker/groups/choose-coordinator.ts";
+import { FakeView } from "../../../support/fake-view.ts";
 
 test("a sick broker keeps its groups while a broker of an older release would send their members back to it", () => {
   const view = new FakeView(1);

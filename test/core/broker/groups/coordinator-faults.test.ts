@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { METADATA_REPLICA_SET, term } from "../../../../src/base/ids.js";
-import { chooseCoordinator } from "../../../../src/core/broker/groups/choose-coordinator.js";
-import { Coordinators, type MemberOptions, TestMember } from "./coordinators.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { METADATA_REPLICA_SET, term } from "../../../../src/base/ids.ts";
+import { chooseCoordinator } from "../../../../src/core/broker/groups/choose-coordinator.ts";
+import { Coordinators, type MemberOptions, TestMember } from "./coordinators.ts";
 
 function cluster(partitions = 6): Coordinators {
   const made = new Coordinators();

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import * as fc from "../../../support/fast-check.js";
-import { Coordinators, TestMember } from "./coordinators.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import * as fc from "../../../support/fast-check.ts";
+import { Coordinators, TestMember } from "./coordinators.ts";
 
 const BROKERS = [1, 2, 3];
 const MEMBERS = ["a", "b", "c", "d", "e"];

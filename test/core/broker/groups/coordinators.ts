@@ -1,35 +1,35 @@
 /** The group coordinators of three brokers that share one metadata, and members that follow the protocol. */
 
 import assert from "node:assert/strict";
-import type { QuireError } from "../../../../src/base/errors.js";
-import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
+import type { QuireError } from "../../../../src/base/errors.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import {
   type LogIndex,
   METADATA_REPLICA_SET,
   type NodeId,
   type ReplicaSetId,
   type Term,
-} from "../../../../src/base/ids.js";
-import { silentLogger } from "../../../../src/base/ports.js";
-import { GroupCoordinator, type MemberHandle } from "../../../../src/core/broker/groups/group-coordinator.js";
-import type { MemberFilter } from "../../../../src/core/broker/groups/group-filter.js";
-import type { MemberStream, Owned } from "../../../../src/core/broker/groups/member-session.js";
+} from "../../../../src/base/ids.ts";
+import { silentLogger } from "../../../../src/base/ports.ts";
+import { GroupCoordinator, type MemberHandle } from "../../../../src/core/broker/groups/group-coordinator.ts";
+import type { MemberFilter } from "../../../../src/core/broker/groups/group-filter.ts";
+import type { MemberStream, Owned } from "../../../../src/core/broker/groups/member-session.ts";
 import type {
   AssignmentStrategy,
   GroupChange,
   GroupInfo,
   GroupMemberInfo,
-} from "../../../../src/core/cluster/group-info.js";
-import { LocalView } from "../../../../src/core/cluster/local-view.js";
-import { encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.js";
-import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
-import type { MetadataCommand } from "../../../../src/core/cluster/metadata/metadata-sections.js";
-import { EntryKind, type Frame } from "../../../../src/core/replica/replica-ports.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
-import { MemoryMetrics } from "../../../support/memory-metrics.js";
-import { wallTime } from "../../../support/wall-time.js";
-import { founding, node, spec } from "../../cluster/examples.js";
-import { ManualClock } from "../../cluster/manual-clock.js";
+} from "../../../../src/core/cluster/group-info.ts";
+import { LocalView } from "../../../../src/core/cluster/local-view.ts";
+import { encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.ts";
+import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.ts";
+import type { MetadataCommand } from "../../../../src/core/cluster/metadata/metadata-sections.ts";
+import { EntryKind, type Frame } from "../../../../src/core/replica/replica-ports.ts";
+import { immediateLane } from "../../../support/immediate-lane.ts";
+import { MemoryMetrics } from "../../../support/memory-metrics.ts";
+import { wallTime } from "../../../support/wall-time.ts";
+import { founding, node, spec } from "../../cluster/examples.ts";
+import { ManualClock } from "../../cluster/manual-clock.ts";
 
 export class Coordinators {
   readonly clock = new ManualClock();

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { chooseCoordinator } from "../../../../src/core/broker/groups/choose-coordinator.js";
-import { node } from "../../cluster/examples.js";
-import { Coordinators, type MemberOptions, TestMember } from "./coordinators.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { chooseCoordinator } from "../../../../src/core/broker/groups/choose-coordinator.ts";
+import { node } from "../../cluster/examples.ts";
+import { Coordinators, type MemberOptions, TestMember } from "./coordinators.ts";
 
 function cluster(partitions = 6): Coordinators {
   const made = new Coordinators();

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { MemberFilter } from "../../../../src/core/broker/groups/group-filter.js";
-import { groupOf, rowOf } from "../../../../src/core/cluster/metadata/group-row.js";
-import { Coordinators, TestMember } from "./coordinators.js";
+import type { MemberFilter } from "../../../../src/core/broker/groups/group-filter.ts";
+import { groupOf, rowOf } from "../../../../src/core/cluster/metadata/group-row.ts";
+import { Coordinators, TestMember } from "./coordinators.ts";
 
 const EU = { key: "eu.#" };
 const US = { key: "us.#" };

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { limits } from "../../../../src/base/limits.js";
-import { missingStartOffsets } from "../../../../src/core/broker/groups/missing-start-offsets.js";
-import { FakeView } from "../../../support/fake-view.js";
+import { limits } from "../../../../src/base/limits.ts";
+import { missingStartOffsets } from "../../../../src/core/broker/groups/missing-start-offsets.ts";
+import { FakeView } from "../../../support/fake-view.ts";
 
 const view = new FakeView(1);
 for (const name of ["orders.eu", "orders.us", "audit"]) view.addTopic(name);

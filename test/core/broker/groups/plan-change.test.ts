@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId, type ReplicaSetId, replicaSetId } from "../../../../src/base/ids.js";
-import { limits } from "../../../../src/base/limits.js";
-import { planChange } from "../../../../src/core/broker/groups/plan-change.js";
-import type { GroupInfo } from "../../../../src/core/cluster/group-info.js";
-import { encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.js";
+import { nodeId, type ReplicaSetId, replicaSetId } from "../../../../src/base/ids.ts";
+import { limits } from "../../../../src/base/limits.ts";
+import { planChange } from "../../../../src/core/broker/groups/plan-change.ts";
+import type { GroupInfo } from "../../../../src/core/cluster/group-info.ts";
+import { encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.ts";
 
 test("a group can be assigned all partitions of the largest cluster in one command", () => {
   const ids = Array.from({ length: 10 }, (_, i) => String(i).padStart(limits.memberIdLength, "0"));

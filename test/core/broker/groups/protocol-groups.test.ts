@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { groupOf, rowOf } from "../../../../src/core/cluster/metadata/group-row.js";
-import { member } from "../../cluster/group-examples.js";
-import { Coordinators, TestMember } from "./coordinators.js";
+import { groupOf, rowOf } from "../../../../src/core/cluster/metadata/group-row.ts";
+import { member } from "../../cluster/group-examples.ts";
+import { Coordinators, TestMember } from "./coordinators.ts";
 
 const INCONSISTENT = { reason: "INCONSISTENT_GROUP" };
 const entered = [member("x", { details: "{}" }), member("y")];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SessionTimer } from "../../../../src/core/broker/groups/session-timer.js";
-import { FakeClock } from "../../../support/fake-clock.js";
+import { SessionTimer } from "../../../../src/core/broker/groups/session-timer.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
 
 test("frequent calls for a session that is about to end do not postpone its check", () => {
   const clock = new FakeClock();

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
-import { QuireError } from "../../../../src/base/errors.js";
-import { term } from "../../../../src/base/ids.js";
-import type { FenceRequest } from "../../../../src/core/broker/growth/fence-writer.js";
-import { batchOf } from "../../../support/batches.js";
-import { AT } from "../fixture.js";
-import { busyLeader } from "../merge/busy-leader.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { term } from "../../../../src/base/ids.ts";
+import type { FenceRequest } from "../../../../src/core/broker/growth/fence-writer.ts";
+import { batchOf } from "../../../support/batches.ts";
+import { AT } from "../fixture.ts";
+import { busyLeader } from "../merge/busy-leader.ts";
 
 const OLD = { routedBy: 1 };
 const from = (baseSequence: number) => batchOf(["x"], { producerId: 7, baseSequence });

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { MIB } from "../../../../src/base/limits.js";
-import { ChunkWriter } from "../../../../src/core/broker/compaction/chunk-writer.js";
-import { type ChunkStep, encodeStep } from "../../../../src/core/broker/compaction/pass-steps.js";
-import { transactionModules } from "../../../../src/core/broker/transactions/transaction-modules.js";
-import { EntryKind, type Proposal } from "../../../../src/core/replica/replica-ports.js";
-import { recordCodec } from "../../../../src/node/record-codec.js";
-import { refusal } from "../../../support/refusals.js";
-import { wallTime } from "../../../support/wall-time.js";
-import { proposeTo } from "../../replica/replica-cluster.js";
-import { COORDINATOR, GROUPS, orders, ShakenBroker } from "./shaken-broker.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { MIB } from "../../../../src/base/limits.ts";
+import { ChunkWriter } from "../../../../src/core/broker/compaction/chunk-writer.ts";
+import { type ChunkStep, encodeStep } from "../../../../src/core/broker/compaction/pass-steps.ts";
+import { transactionModules } from "../../../../src/core/broker/transactions/transaction-modules.ts";
+import { EntryKind, type Proposal } from "../../../../src/core/replica/replica-ports.ts";
+import { recordCodec } from "../../../../src/node/record-codec.ts";
+import { refusal } from "../../../support/refusals.ts";
+import { wallTime } from "../../../support/wall-time.ts";
+import { proposeTo } from "../../replica/replica-cluster.ts";
+import { COORDINATOR, GROUPS, orders, ShakenBroker } from "./shaken-broker.ts";
 
 const AT = orders(0);
 

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { features } from "../../../../src/base/feature-level.js";
-import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import { transactionName } from "../../../../src/base/transaction-id.js";
-import { decodeSteps } from "../../../../src/core/broker/formats/steps-codec.js";
-import type { KafkaProducer } from "../../../../src/core/broker/kafka-transactions/id-steps.js";
-import { TransactionalIds } from "../../../../src/core/broker/kafka-transactions/transactional-ids.js";
-import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.js";
-import type { ParticipantStep } from "../../../../src/core/broker/transactions/participant/participant-steps.js";
-import { COORDINATOR, GROUPS, orders, ShakenBroker } from "./shaken-broker.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { features } from "../../../../src/base/feature-level.ts";
+import { EntryKind } from "../../../../src/base/records/entry-kind.ts";
+import { transactionName } from "../../../../src/base/transaction-id.ts";
+import { decodeSteps } from "../../../../src/core/broker/formats/steps-codec.ts";
+import type { KafkaProducer } from "../../../../src/core/broker/kafka-transactions/id-steps.ts";
+import { TransactionalIds } from "../../../../src/core/broker/kafka-transactions/transactional-ids.ts";
+import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.ts";
+import type { ParticipantStep } from "../../../../src/core/broker/transactions/participant/participant-steps.ts";
+import { COORDINATOR, GROUPS, orders, ShakenBroker } from "./shaken-broker.ts";
 
 const SEEDS = Number(process.env["KAFKA_TRANSACTION_SEEDS"] ?? 10);
 const TRANSACTIONS_PER_CLIENT = 12;

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ownedId } from "../../../../src/base/access/producer-owner.js";
-import { transactionLimits } from "../../../../src/base/limits.js";
-import { encodeSteps } from "../../../../src/core/broker/formats/steps-codec.js";
-import type { IdResult, IdStep, KafkaInstance } from "../../../../src/core/broker/kafka-transactions/id-steps.js";
+import { ownedId } from "../../../../src/base/access/producer-owner.ts";
+import { transactionLimits } from "../../../../src/base/limits.ts";
+import { encodeSteps } from "../../../../src/core/broker/formats/steps-codec.ts";
+import type { IdResult, IdStep, KafkaInstance } from "../../../../src/core/broker/kafka-transactions/id-steps.ts";
 import {
   PRODUCER_EPOCH_MAX,
   TransactionalIds,
-} from "../../../../src/core/broker/kafka-transactions/transactional-ids.js";
+} from "../../../../src/core/broker/kafka-transactions/transactional-ids.ts";
 
 const instance = (producerId: number, producerEpoch: number): KafkaInstance => ({ producerId, producerEpoch });
 const init = (spareId: number, replaces?: KafkaInstance, transactionalId = "id"): IdStep => ({

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { features } from "../../../../src/base/feature-level.js";
-import { term } from "../../../../src/base/ids.js";
-import { limits } from "../../../../src/base/limits.js";
-import { Compression, plainHeader } from "../../../../src/base/records/record-batch.js";
-import { fragmentOfFrame } from "../../../../src/core/broker/compaction/fragments.js";
-import { copiedBatch } from "../../../../src/core/broker/copies/read-copy.js";
-import type { OfferedBatch } from "../../../../src/core/broker/data-plane-port.js";
-import { BASE_TIMESTAMP_MS, batchOf } from "../../../support/batches.js";
-import { busyLeader } from "./busy-leader.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { features } from "../../../../src/base/feature-level.ts";
+import { term } from "../../../../src/base/ids.ts";
+import { limits } from "../../../../src/base/limits.ts";
+import { Compression, plainHeader } from "../../../../src/base/records/record-batch.ts";
+import { fragmentOfFrame } from "../../../../src/core/broker/compaction/fragments.ts";
+import { copiedBatch } from "../../../../src/core/broker/copies/read-copy.ts";
+import type { OfferedBatch } from "../../../../src/core/broker/data-plane-port.ts";
+import { BASE_TIMESTAMP_MS, batchOf } from "../../../support/batches.ts";
+import { busyLeader } from "./busy-leader.ts";
 
 const from = (producerId: number, baseSequence: number, values = ["a", "b"]): OfferedBatch =>
   batchOf(values, { producerId, baseSequence });

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import type { QuireError } from "../../../../src/base/errors.js";
-import { features } from "../../../../src/base/feature-level.js";
-import type { DataPlaneOptions } from "../../../../src/core/broker/data-plane.js";
-import type { OfferedBatch, ProduceRequest, ProduceResult } from "../../../../src/core/broker/data-plane-port.js";
-import { partsOf } from "../../../../src/core/broker/formats/merged-index.js";
-import { batchOf } from "../../../support/batches.js";
-import { AT, fixture } from "../fixture.js";
+import type { QuireError } from "../../../../src/base/errors.ts";
+import { features } from "../../../../src/base/feature-level.ts";
+import type { DataPlaneOptions } from "../../../../src/core/broker/data-plane.ts";
+import type { OfferedBatch, ProduceRequest, ProduceResult } from "../../../../src/core/broker/data-plane-port.ts";
+import { partsOf } from "../../../../src/core/broker/formats/merged-index.ts";
+import { batchOf } from "../../../support/batches.ts";
+import { AT, fixture } from "../fixture.ts";
 
 /** A leader that is writing an entry with the record at offset 0. Its rounds do not wait for the end of the turn. */
 export function busyLeader(change: Partial<DataPlaneOptions> = {}, featureLevel = features.mergedBatches.level) {

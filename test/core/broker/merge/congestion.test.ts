@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BUSY_BATCHES_MIN, Congestion, PAUSE_MS_MAX } from "../../../../src/core/broker/merge/congestion.js";
+import { BUSY_BATCHES_MIN, Congestion, PAUSE_MS_MAX } from "../../../../src/core/broker/merge/congestion.ts";
 
 /** Returns the pause after runs of commits that follow each other. */
 function pauseAfter(...runs: { tookMs: number; batches?: number; commits?: number }[]): number {

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
-import { plainHeader } from "../../../../src/base/records/record-batch.js";
+import { plainHeader } from "../../../../src/base/records/record-batch.ts";
 import {
   type EncodedBatch,
   isMergeable,
   mergedBytesMax,
   mergeRecords,
-} from "../../../../src/core/broker/merge/merge-records.js";
-import { RecordsCursor, RecordsEncoder } from "../../../../src/wire/codecs/records-codec.js";
-import { BASE_TIMESTAMP_MS } from "../../../support/batches.js";
-import * as fc from "../../../support/fast-check.js";
+} from "../../../../src/core/broker/merge/merge-records.ts";
+import { RecordsCursor, RecordsEncoder } from "../../../../src/wire/codecs/records-codec.ts";
+import { BASE_TIMESTAMP_MS } from "../../../support/batches.ts";
+import * as fc from "../../../support/fast-check.ts";
 
 // Sizes around 127 bytes, at which the length of a record takes another byte.
 const content = fc.option(fc.uint8Array({ maxLength: 130, size: "max" }), { nil: undefined });

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { features } from "../../../../src/base/feature-level.js";
-import { term } from "../../../../src/base/ids.js";
-import { limits } from "../../../../src/base/limits.js";
-import type { EndAppend } from "../../../../src/base/scheduler/append-window.js";
-import type { ClientLane } from "../../../../src/base/scheduler/scheduler.js";
-import type { ProduceRequest } from "../../../../src/core/broker/data-plane-port.js";
-import { PAUSE_MS_MAX } from "../../../../src/core/broker/merge/congestion.js";
-import { PacedRounds } from "../../../../src/core/broker/merge/paced-rounds.js";
-import { batchOf } from "../../../support/batches.js";
-import { settle } from "../../../support/fake-clock.js";
-import { FakeReplica } from "../../../support/fake-replica.js";
-import { fixture } from "../fixture.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { features } from "../../../../src/base/feature-level.ts";
+import { term } from "../../../../src/base/ids.ts";
+import { limits } from "../../../../src/base/limits.ts";
+import type { EndAppend } from "../../../../src/base/scheduler/append-window.ts";
+import type { ClientLane } from "../../../../src/base/scheduler/scheduler.ts";
+import type { ProduceRequest } from "../../../../src/core/broker/data-plane-port.ts";
+import { PAUSE_MS_MAX } from "../../../../src/core/broker/merge/congestion.ts";
+import { PacedRounds } from "../../../../src/core/broker/merge/paced-rounds.ts";
+import { batchOf } from "../../../support/batches.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { FakeReplica } from "../../../support/fake-replica.ts";
+import { fixture } from "../fixture.ts";
 
 /** A broker that leads three topics with syncs and one without. Its clock stands still, so no timer fires. */
 function leader() {

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { crc32 } from "node:zlib";
-import { features } from "../../../../src/base/feature-level.js";
-import { term } from "../../../../src/base/ids.js";
-import { limits } from "../../../../src/base/limits.js";
-import { BodyFormat, type Frame, isCompressed } from "../../../../src/base/records/frame.js";
-import { KafkaAttribute, kafkaCompressionOf } from "../../../../src/base/records/kafka-batch.js";
-import { Compression, plainHeader } from "../../../../src/base/records/record-batch.js";
-import type { OfferedBatch } from "../../../../src/core/broker/data-plane-port.js";
-import { KafkaBatches } from "../../../../src/protocols/kafka/listener/records/kafka-batches.js";
-import { offerKafkaBatch } from "../../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
-import { smallCodec } from "../../../../src/wire/compression/small-codecs.js";
-import { uncompressKafkaRecords } from "../../../../src/wire/compression/uncompress-kafka-records.js";
-import { kafkaToRecords, plainKafkaToRecords } from "../../../../src/wire/kafka-batches/kafka-to-records.js";
-import { BASE_TIMESTAMP_MS } from "../../../support/batches.js";
-import * as fc from "../../../support/fast-check.js";
+import { features } from "../../../../src/base/feature-level.ts";
+import { term } from "../../../../src/base/ids.ts";
+import { limits } from "../../../../src/base/limits.ts";
+import { BodyFormat, type Frame, isCompressed } from "../../../../src/base/records/frame.ts";
+import { KafkaAttribute, kafkaCompressionOf } from "../../../../src/base/records/kafka-batch.ts";
+import { Compression, plainHeader } from "../../../../src/base/records/record-batch.ts";
+import type { OfferedBatch } from "../../../../src/core/broker/data-plane-port.ts";
+import { KafkaBatches } from "../../../../src/protocols/kafka/listener/records/kafka-batches.ts";
+import { offerKafkaBatch } from "../../../../src/protocols/kafka/listener/records/offer-kafka-batch.ts";
+import { smallCodec } from "../../../../src/wire/compression/small-codecs.ts";
+import { uncompressKafkaRecords } from "../../../../src/wire/compression/uncompress-kafka-records.ts";
+import { kafkaToRecords, plainKafkaToRecords } from "../../../../src/wire/kafka-batches/kafka-to-records.ts";
+import { BASE_TIMESTAMP_MS } from "../../../support/batches.ts";
+import * as fc from "../../../support/fast-check.ts";
 import {
   ALL_PACKINGS,
   type BatchOptions,
@@ -23,9 +23,9 @@ import {
   kafkaRecord,
   PACKINGS,
   recordsOfKafkaBatch,
-} from "../../../support/kafka-records.js";
-import { until } from "../../../support/until.js";
-import { busyLeader } from "./busy-leader.js";
+} from "../../../support/kafka-records.ts";
+import { until } from "../../../support/until.ts";
+import { busyLeader } from "./busy-leader.ts";
 
 before(() => until(() => smallCodec("snappy") !== undefined && smallCodec("zstd") !== undefined));
 

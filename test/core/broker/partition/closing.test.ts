@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { replicaSetId } from "../../../../src/base/ids.js";
-import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../../../src/base/topics/coordinator-topic.js";
-import { ServedPartitions } from "../../../../src/core/broker/partition/served-partitions.js";
-import type { ClusterView } from "../../../../src/core/cluster/view.js";
-import { FakeReplica } from "../../../support/fake-replica.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { replicaSetId } from "../../../../src/base/ids.ts";
+import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../../../src/base/topics/coordinator-topic.ts";
+import { ServedPartitions } from "../../../../src/core/broker/partition/served-partitions.ts";
+import type { ClusterView } from "../../../../src/core/cluster/view.ts";
+import { FakeReplica } from "../../../support/fake-replica.ts";
 
 test("a stopping broker ends the leaderships of topics and coordinators, except those of MQTT", () => {
   const names = ["orders", COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC];

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Deadlines } from "../../../../src/core/broker/partition/deadlines.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import * as fc from "../../../support/fast-check.js";
+import { Deadlines } from "../../../../src/core/broker/partition/deadlines.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import * as fc from "../../../support/fast-check.ts";
 
 test("property: an entry expires once, never early and at most one period late, and a removed one never", async () => {
   const entries = fc.array(fc.record({ atMs: fc.nat(3_000), delayMs: fc.nat(2_000), removed: fc.boolean() }), {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { offset } from "../../../../src/base/ids.js";
-import { settle } from "../../../support/fake-clock.js";
-import { AT, fixture } from "../fixture.js";
+import { offset } from "../../../../src/base/ids.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { AT, fixture } from "../fixture.ts";
 
 test("a trim waits for every part that still needs the records", async () => {
   const { dataPlane } = fixture();

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ModuleTicks } from "../../../../src/core/broker/partition/module-ticks.js";
-import { EntryKind } from "../../../../src/core/replica/replica-ports.js";
-import { installedModules } from "../../../../src/installed/state.js";
-import { batchOf, headerOf } from "../../../support/batches.js";
-import { settle } from "../../../support/fake-clock.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
-import { fixture } from "../fixture.js";
+import { ModuleTicks } from "../../../../src/core/broker/partition/module-ticks.ts";
+import { EntryKind } from "../../../../src/core/replica/replica-ports.ts";
+import { installedModules } from "../../../../src/installed/state.ts";
+import { batchOf, headerOf } from "../../../support/batches.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { immediateLane } from "../../../support/immediate-lane.ts";
+import { fixture } from "../fixture.ts";
 
 test("a leader forgets idle producers by an entry in the log, and proposes nothing where nobody writes", async () => {
   const { dataPlane, replica, clock } = fixture();

@@ -1,25 +1,25 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type ReplicaSetId, term } from "../../../../src/base/ids.js";
-import type { Frame } from "../../../../src/base/records/frame.js";
-import { ModuleLeaderships } from "../../../../src/core/broker/partition/module-leaderships.js";
-import { ModuleTicks } from "../../../../src/core/broker/partition/module-ticks.js";
+import { type ReplicaSetId, term } from "../../../../src/base/ids.ts";
+import type { Frame } from "../../../../src/base/records/frame.ts";
+import { ModuleLeaderships } from "../../../../src/core/broker/partition/module-leaderships.ts";
+import { ModuleTicks } from "../../../../src/core/broker/partition/module-ticks.ts";
 import type {
   LedPartition,
   ModuleLeadership,
   ModuleState,
   PartitionModule,
-} from "../../../../src/core/broker/partition/partition-module.js";
-import { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
-import { EntryKind } from "../../../../src/core/replica/replica-ports.js";
-import { installedModules } from "../../../../src/installed/state.js";
-import { batchOf, headerOf } from "../../../support/batches.js";
-import { FakeClock, settle } from "../../../support/fake-clock.js";
-import { FakeGroupsView } from "../../../support/fake-groups-view.js";
-import { FakeReplica } from "../../../support/fake-replica.js";
-import { FakeView } from "../../../support/fake-view.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
-import { wallTime } from "../../../support/wall-time.js";
+} from "../../../../src/core/broker/partition/partition-module.ts";
+import { PartitionState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { EntryKind } from "../../../../src/core/replica/replica-ports.ts";
+import { installedModules } from "../../../../src/installed/state.ts";
+import { batchOf, headerOf } from "../../../support/batches.ts";
+import { FakeClock, settle } from "../../../support/fake-clock.ts";
+import { FakeGroupsView } from "../../../support/fake-groups-view.ts";
+import { FakeReplica } from "../../../support/fake-replica.ts";
+import { FakeView } from "../../../support/fake-view.ts";
+import { immediateLane } from "../../../support/immediate-lane.ts";
+import { wallTime } from "../../../support/wall-time.ts";
 
 /** Counts urgent records, and is set back by an entry of its own. */
 class UrgentCount implements ModuleState {

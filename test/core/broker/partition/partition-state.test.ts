@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset, term } from "../../../../src/base/ids.js";
-import { limits } from "../../../../src/base/limits.js";
-import type { Frame, FrameVersion } from "../../../../src/base/records/frame.js";
-import { encodeTrimEntry } from "../../../../src/core/broker/formats/trim-entry.js";
-import { GroupOffsetTable } from "../../../../src/core/broker/group-offsets/group-offset-table.js";
-import { encodeGroupOffsetsEntry } from "../../../../src/core/broker/group-offsets/group-offsets-entry.js";
-import { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
-import { ProducerTable } from "../../../../src/core/broker/producers/producer-table.js";
-import { encodeProducersEntry } from "../../../../src/core/broker/producers/producers-entry.js";
-import { EntryKind } from "../../../../src/core/replica/replica-ports.js";
-import { installedModules } from "../../../../src/installed/state.js";
-import { batchOf, headerOf } from "../../../support/batches.js";
-import { type Version1Fields, version1Frame } from "../../../support/frames.js";
-import { refusal } from "../../../support/refusals.js";
+import { logIndex, offset, term } from "../../../../src/base/ids.ts";
+import { limits } from "../../../../src/base/limits.ts";
+import type { Frame, FrameVersion } from "../../../../src/base/records/frame.ts";
+import { encodeTrimEntry } from "../../../../src/core/broker/formats/trim-entry.ts";
+import { GroupOffsetTable } from "../../../../src/core/broker/group-offsets/group-offset-table.ts";
+import { encodeGroupOffsetsEntry } from "../../../../src/core/broker/group-offsets/group-offsets-entry.ts";
+import { PartitionState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { ProducerTable } from "../../../../src/core/broker/producers/producer-table.ts";
+import { encodeProducersEntry } from "../../../../src/core/broker/producers/producers-entry.ts";
+import { EntryKind } from "../../../../src/core/replica/replica-ports.ts";
+import { installedModules } from "../../../../src/installed/state.ts";
+import { batchOf, headerOf } from "../../../support/batches.ts";
+import { type Version1Fields, version1Frame } from "../../../support/frames.ts";
+import { refusal } from "../../../support/refusals.ts";
 
 /** An entry for the end of the partition's log; two records unless the kind says otherwise. */
 function frameFor(state: PartitionState, change: Partial<Version1Fields> = {}): Frame {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { StepWriter, type StepWriterOptions } from "../../../../src/core/broker/partition/step-writer.js";
-import { type Committed, EntryKind } from "../../../../src/core/replica/replica-ports.js";
-import { FakeClock, settle } from "../../../support/fake-clock.js";
-import { leadershipOf } from "../../../support/fake-leadership.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { StepWriter, type StepWriterOptions } from "../../../../src/core/broker/partition/step-writer.ts";
+import { type Committed, EntryKind } from "../../../../src/core/replica/replica-ports.ts";
+import { FakeClock, settle } from "../../../support/fake-clock.ts";
+import { leadershipOf } from "../../../support/fake-leadership.ts";
 
 /** The steps are letters, and their results are capitals. An entry has room for three. */
 function setUp(options: Partial<StepWriterOptions<string, string>> = {}) {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { offset } from "../../../../src/base/ids.js";
-import { plainHeader } from "../../../../src/base/records/record-batch.js";
-import { ProducerTable } from "../../../../src/core/broker/producers/producer-table.js";
-import { RecencyMap } from "../../../../src/core/broker/producers/recency-map.js";
-import * as fc from "../../../support/fast-check.js";
+import { offset } from "../../../../src/base/ids.ts";
+import { plainHeader } from "../../../../src/base/records/record-batch.ts";
+import { ProducerTable } from "../../../../src/core/broker/producers/producer-table.ts";
+import { RecencyMap } from "../../../../src/core/broker/producers/recency-map.ts";
+import * as fc from "../../../support/fast-check.ts";
 
 test("the order is that of a Map whose moved keys are deleted and added again", async () => {
   const step = fc.tuple(fc.constantFrom("set", "setNewest", "setNewest", "delete", "clear"), fc.nat(4), fc.nat());

@@ -1,26 +1,26 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { idOfKey, ownedId, WRITER_OWNER } from "../../../../src/base/access/producer-owner.js";
-import { QuireError } from "../../../../src/base/errors.js";
-import { type Offset, offset, replicaSetId } from "../../../../src/base/ids.js";
-import { limits } from "../../../../src/base/limits.js";
-import type { RecordBatchHeader } from "../../../../src/base/records/record-batch.js";
-import type { ModuleServices } from "../../../../src/core/broker/partition/partition-module.js";
-import { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
-import { ProducerTable } from "../../../../src/core/broker/producers/producer-table.js";
-import { decodeProducersEntry } from "../../../../src/core/broker/producers/producers-entry.js";
-import { type PendingBatch, SequenceCheck } from "../../../../src/core/broker/producers/sequence-check.js";
-import type { Committed, Proposal } from "../../../../src/core/replica/replica-ports.js";
-import { installedModules } from "../../../../src/installed/state.js";
-import { batchOf, headerOf } from "../../../support/batches.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { FakeGroupsView } from "../../../support/fake-groups-view.js";
-import { leadershipOf } from "../../../support/fake-leadership.js";
-import { FakeReplica } from "../../../support/fake-replica.js";
-import { FakeView } from "../../../support/fake-view.js";
-import * as fc from "../../../support/fast-check.js";
-import { refusal } from "../../../support/refusals.js";
-import { wallTime } from "../../../support/wall-time.js";
+import { idOfKey, ownedId, WRITER_OWNER } from "../../../../src/base/access/producer-owner.ts";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { type Offset, offset, replicaSetId } from "../../../../src/base/ids.ts";
+import { limits } from "../../../../src/base/limits.ts";
+import type { RecordBatchHeader } from "../../../../src/base/records/record-batch.ts";
+import type { ModuleServices } from "../../../../src/core/broker/partition/partition-module.ts";
+import { PartitionState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { ProducerTable } from "../../../../src/core/broker/producers/producer-table.ts";
+import { decodeProducersEntry } from "../../../../src/core/broker/producers/producers-entry.ts";
+import { type PendingBatch, SequenceCheck } from "../../../../src/core/broker/producers/sequence-check.ts";
+import type { Committed, Proposal } from "../../../../src/core/replica/replica-ports.ts";
+import { installedModules } from "../../../../src/installed/state.ts";
+import { batchOf, headerOf } from "../../../support/batches.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { FakeGroupsView } from "../../../support/fake-groups-view.ts";
+import { leadershipOf } from "../../../support/fake-leadership.ts";
+import { FakeReplica } from "../../../support/fake-replica.ts";
+import { FakeView } from "../../../support/fake-view.ts";
+import * as fc from "../../../support/fast-check.ts";
+import { refusal } from "../../../support/refusals.ts";
+import { wallTime } from "../../../support/wall-time.ts";
 
 const header = (
   producerId: number,

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { defaultQueueSettings } from "../../../../src/base/queues/queue-settings.js";
-import { LimitAllocator } from "../../../../src/core/broker/queues/limit-allocator.js";
-import type { Demand } from "../../../../src/core/broker/queues/queues-port.js";
-import * as fc from "../../../support/fast-check.js";
-import { clusterWithTopic, Inbox } from "../../../testing/support.js";
+import { defaultQueueSettings } from "../../../../src/base/queues/queue-settings.ts";
+import { LimitAllocator } from "../../../../src/core/broker/queues/limit-allocator.ts";
+import type { Demand } from "../../../../src/core/broker/queues/queues-port.ts";
+import * as fc from "../../../support/fast-check.ts";
+import { clusterWithTopic, Inbox } from "../../../testing/support.ts";
 
 const settings = (change: object) => ({ ...defaultQueueSettings("jobs", "workers"), ...change });
 let reports = 0;

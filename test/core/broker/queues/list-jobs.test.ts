@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Dispatcher } from "../../../../src/core/broker/queues/dispatch/dispatcher.js";
-import { listJobs } from "../../../../src/core/broker/queues/list-jobs.js";
-import { leaderOf } from "./leader/led-partition.js";
-import { Partition } from "./state/partition.js";
+import type { Dispatcher } from "../../../../src/core/broker/queues/dispatch/dispatcher.ts";
+import { listJobs } from "../../../../src/core/broker/queues/list-jobs.ts";
+import { leaderOf } from "./leader/led-partition.ts";
+import { Partition } from "./state/partition.ts";
 
 test("a list is full although compaction has removed records that the group still counts as waiting", async () => {
   const partition = new Partition();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterWithTopic } from "../../../testing/support.js";
+import { clusterWithTopic } from "../../../testing/support.ts";
 
 test("a limit that is set again counts the jobs that have begun without it", async (t) => {
   const { cluster, quire } = await clusterWithTopic(t);

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../../src/base/feature-level.js";
-import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
-import { defaultQueueSettings } from "../../../../src/base/queues/queue-settings.js";
-import { Queues } from "../../../../src/core/cluster/metadata/queues.js";
-import type { QueueGroupInfo, ScheduleInfo } from "../../../../src/core/cluster/queue-info.js";
-import { settle } from "../../../support/fake-clock.js";
-import { AT, fixture } from "../fixture.js";
-import { withGroup } from "./with-group.js";
+import { features } from "../../../../src/base/feature-level.ts";
+import { METADATA_REPLICA_SET } from "../../../../src/base/ids.ts";
+import { defaultQueueSettings } from "../../../../src/base/queues/queue-settings.ts";
+import { Queues } from "../../../../src/core/cluster/metadata/queues.ts";
+import type { QueueGroupInfo, ScheduleInfo } from "../../../../src/core/cluster/queue-info.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { AT, fixture } from "../fixture.ts";
+import { withGroup } from "./with-group.ts";
 
 const TOPICS = 2_500;
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { QuireError } from "../../../../src/base/errors.js";
-import { features } from "../../../../src/base/feature-level.js";
-import { NO_JOB_OPTIONS } from "../../../../src/base/queues/job-options.js";
-import { defaultQueueSettings } from "../../../../src/base/queues/queue-settings.js";
-import { Queues } from "../../../../src/core/cluster/metadata/queues.js";
-import { batchOf } from "../../../support/batches.js";
-import { AT, fixture } from "../fixture.js";
+import type { QuireError } from "../../../../src/base/errors.ts";
+import { features } from "../../../../src/base/feature-level.ts";
+import { NO_JOB_OPTIONS } from "../../../../src/base/queues/job-options.ts";
+import { defaultQueueSettings } from "../../../../src/base/queues/queue-settings.ts";
+import { Queues } from "../../../../src/core/cluster/metadata/queues.ts";
+import { batchOf } from "../../../support/batches.ts";
+import { AT, fixture } from "../fixture.ts";
 
 const BATCH = batchOf(["x".repeat(1_000)]);
 

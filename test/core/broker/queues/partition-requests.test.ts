@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterWithTopic, Inbox } from "../../../testing/support.js";
+import { clusterWithTopic, Inbox } from "../../../testing/support.ts";
 
 test("dead letters of a key that are retried together run in the order in which they were sent", async (t) => {
   const { cluster, topic } = await clusterWithTopic(t);

@@ -4,7 +4,7 @@ import {
   concurrencyOfReports,
   concurrencyOfTakers,
   prefetchedJobs,
-} from "../../../../src/core/broker/queues/prefetched-jobs.js";
+} from "../../../../src/core/broker/queues/prefetched-jobs.ts";
 
 test("the concurrency of a broker's workers is unknown while a holder of jobs is gone or has stated none", () => {
   const takers = [{ workerId: "a", concurrency: 4 }, { workerId: "b", concurrency: 2 }, { workerId: "old" }];

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { QuireError } from "../../../../src/base/errors.js";
-import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import { defaultQueueSettings } from "../../../../src/base/queues/queue-settings.js";
-import type { ServedQueue } from "../../../../src/base/queues/served-queue.js";
-import { plainHeader } from "../../../../src/base/records/record-batch.js";
-import { ordinaryPolicy, type QueuePolicies } from "../../../../src/core/broker/queues/queue-policy.js";
-import type { Taker } from "../../../../src/core/broker/queues/queues-port.js";
-import { Queues } from "../../../../src/core/cluster/metadata/queues.js";
-import { recordCodec } from "../../../../src/node/record-codec.js";
-import { settle } from "../../../support/fake-clock.js";
-import { AT, fixture } from "../fixture.js";
+import type { QuireError } from "../../../../src/base/errors.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { defaultQueueSettings } from "../../../../src/base/queues/queue-settings.ts";
+import type { ServedQueue } from "../../../../src/base/queues/served-queue.ts";
+import { plainHeader } from "../../../../src/base/records/record-batch.ts";
+import { ordinaryPolicy, type QueuePolicies } from "../../../../src/core/broker/queues/queue-policy.ts";
+import type { Taker } from "../../../../src/core/broker/queues/queues-port.ts";
+import { Queues } from "../../../../src/core/cluster/metadata/queues.ts";
+import { recordCodec } from "../../../../src/node/record-codec.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { AT, fixture } from "../fixture.ts";
 
 const GROUP = 1;
 const SERVED: ServedQueue = {

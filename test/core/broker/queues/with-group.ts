@@ -1,6 +1,6 @@
-import { defaultQueueSettings, type QueueSettings } from "../../../../src/base/queues/queue-settings.js";
-import { Queues } from "../../../../src/core/cluster/metadata/queues.js";
-import { AT } from "../fixture.js";
+import { defaultQueueSettings, type QueueSettings } from "../../../../src/base/queues/queue-settings.ts";
+import { Queues } from "../../../../src/core/cluster/metadata/queues.ts";
+import { AT } from "../fixture.ts";
 
 /** Returns metadata with one queue group of the fixture's topic. */
 export function withGroup(id: number, settings: Partial<QueueSettings> = {}): Queues {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { WorkerShare } from "../../../../src/core/broker/queues/worker-share.js";
+import { WorkerShare } from "../../../../src/core/broker/queues/worker-share.ts";
 
 test("jobs are spread evenly, except while a group is busy", () => {
   const share = new WorkerShare();

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId, offset, term } from "../../../../src/base/ids.js";
-import { MIB } from "../../../../src/base/limits.js";
-import type { DataPlane, FetchRequest, FetchResult } from "../../../../src/core/broker/data-plane-port.js";
-import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.js";
-import { EntryKind } from "../../../../src/core/replica/replica-ports.js";
-import { batchOf, headerOf } from "../../../support/batches.js";
-import { settle } from "../../../support/fake-clock.js";
-import { refusal } from "../../../support/refusals.js";
-import { AT, fixture } from "../fixture.js";
+import { nodeId, offset, term } from "../../../../src/base/ids.ts";
+import { MIB } from "../../../../src/base/limits.ts";
+import type { DataPlane, FetchRequest, FetchResult } from "../../../../src/core/broker/data-plane-port.ts";
+import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.ts";
+import { EntryKind } from "../../../../src/core/replica/replica-ports.ts";
+import { batchOf, headerOf } from "../../../support/batches.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { refusal } from "../../../support/refusals.ts";
+import { AT, fixture } from "../fixture.ts";
 
 const never = new AbortController().signal;
 const fetch = (

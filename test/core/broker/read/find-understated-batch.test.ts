@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { offset } from "../../../../src/base/ids.js";
-import { KIB, MIB } from "../../../../src/base/limits.js";
-import { ChunkDirectory } from "../../../../src/core/broker/compaction/chunk-directory.js";
-import { ChunkWriter } from "../../../../src/core/broker/compaction/chunk-writer.js";
-import { findState } from "../../../../src/core/broker/partition/partition-state.js";
-import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.js";
-import { countDiskReads } from "../../../support/count-disk-reads.js";
-import { AT, CompactedCluster, keyedBatch } from "../compaction/compacted-cluster.js";
-import { fixture, AT as ORDERS } from "../fixture.js";
+import { offset } from "../../../../src/base/ids.ts";
+import { KIB, MIB } from "../../../../src/base/limits.ts";
+import { ChunkDirectory } from "../../../../src/core/broker/compaction/chunk-directory.ts";
+import { ChunkWriter } from "../../../../src/core/broker/compaction/chunk-writer.ts";
+import { findState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.ts";
+import { countDiskReads } from "../../../support/count-disk-reads.ts";
+import { AT, CompactedCluster, keyedBatch } from "../compaction/compacted-cluster.ts";
+import { fixture, AT as ORDERS } from "../fixture.ts";
 
 /** Returns ten records with the timestamps from `timestampMs` on, whose header states the first one as the largest. */
 function understated(timestampMs: number, isCompressed = true): ReturnType<typeof keyedBatch> {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../../src/base/feature-level.js";
-import { offset } from "../../../../src/base/ids.js";
-import { AT, fixture } from "../fixture.js";
+import { features } from "../../../../src/base/feature-level.ts";
+import { offset } from "../../../../src/base/ids.ts";
+import { AT, fixture } from "../fixture.ts";
 
 const NEAR = { ...AT, rack: "a" };
 const REFUSED = { reason: "LEADER_UNKNOWN" };

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
-import { offset } from "../../../../src/base/ids.js";
-import { KIB, MIB } from "../../../../src/base/limits.js";
-import { BodyFormat, type Frame } from "../../../../src/base/records/frame.js";
-import { Compression } from "../../../../src/base/records/record-batch.js";
-import type { FetchRequest, FetchResult } from "../../../../src/core/broker/data-plane-port.js";
-import { offerKafkaBatch } from "../../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
-import { countDiskReads } from "../../../support/count-disk-reads.js";
-import { type BatchOptions, type KafkaRecord, kafkaBatch, kafkaRecord } from "../../../support/kafka-records.js";
-import { AT, CompactedCluster } from "../compaction/compacted-cluster.js";
+import { offset } from "../../../../src/base/ids.ts";
+import { KIB, MIB } from "../../../../src/base/limits.ts";
+import { BodyFormat, type Frame } from "../../../../src/base/records/frame.ts";
+import { Compression } from "../../../../src/base/records/record-batch.ts";
+import type { FetchRequest, FetchResult } from "../../../../src/core/broker/data-plane-port.ts";
+import { offerKafkaBatch } from "../../../../src/protocols/kafka/listener/records/offer-kafka-batch.ts";
+import { countDiskReads } from "../../../support/count-disk-reads.ts";
+import { type BatchOptions, type KafkaRecord, kafkaBatch, kafkaRecord } from "../../../support/kafka-records.ts";
+import { AT, CompactedCluster } from "../compaction/compacted-cluster.ts";
 
 const { signal } = new AbortController();
 const DAMAGED: BatchOptions = { packing: "lz4", damage: (bytes) => bytes.subarray(1) };

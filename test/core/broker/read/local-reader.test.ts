@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { offset } from "../../../../src/base/ids.js";
-import { KIB } from "../../../../src/base/limits.js";
-import type { PartitionReader } from "../../../../src/core/broker/data-plane-port.js";
-import { batchOf } from "../../../support/batches.js";
-import { settle } from "../../../support/fake-clock.js";
-import { FakeReplica } from "../../../support/fake-replica.js";
-import { refusal } from "../../../support/refusals.js";
-import { AT, fixture } from "../fixture.js";
+import { offset } from "../../../../src/base/ids.ts";
+import { KIB } from "../../../../src/base/limits.ts";
+import type { PartitionReader } from "../../../../src/core/broker/data-plane-port.ts";
+import { batchOf } from "../../../support/batches.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { FakeReplica } from "../../../support/fake-replica.ts";
+import { refusal } from "../../../support/refusals.ts";
+import { AT, fixture } from "../fixture.ts";
 
 const next = async (reader: PartitionReader): Promise<number[] | undefined> =>
   (await reader.next(1_000_000))?.frames.map(({ baseOffset }) => baseOffset);

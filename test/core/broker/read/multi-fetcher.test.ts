@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { offset } from "../../../../src/base/ids.js";
-import { MIB } from "../../../../src/base/limits.js";
-import type { FetchedPartition, MultiFetch } from "../../../../src/core/broker/data-plane-port.js";
-import { settle } from "../../../support/fake-clock.js";
-import { FakeReplica } from "../../../support/fake-replica.js";
-import { AT, fixture } from "../fixture.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { offset } from "../../../../src/base/ids.ts";
+import { MIB } from "../../../../src/base/limits.ts";
+import type { FetchedPartition, MultiFetch } from "../../../../src/core/broker/data-plane-port.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { FakeReplica } from "../../../support/fake-replica.ts";
+import { AT, fixture } from "../fixture.ts";
 
 const never = new AbortController().signal;
 const KILOBYTE = ["x".repeat(1_000)];

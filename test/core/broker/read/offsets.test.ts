@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { type LogIndex, offset } from "../../../../src/base/ids.js";
-import { KIB, MIB } from "../../../../src/base/limits.js";
-import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.js";
-import { settle } from "../../../support/fake-clock.js";
-import { FaultyFiles } from "../../../support/faulty-files.js";
-import { refusal } from "../../../support/refusals.js";
-import { openTestLog } from "../../../support/storage-log.js";
-import { CompactedCluster, AT as PRICES } from "../compaction/compacted-cluster.js";
-import { AT, fixture } from "../fixture.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { type LogIndex, offset } from "../../../../src/base/ids.ts";
+import { KIB, MIB } from "../../../../src/base/limits.ts";
+import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { FaultyFiles } from "../../../support/faulty-files.ts";
+import { refusal } from "../../../support/refusals.ts";
+import { openTestLog } from "../../../support/storage-log.ts";
+import { CompactedCluster, AT as PRICES } from "../compaction/compacted-cluster.ts";
+import { AT, fixture } from "../fixture.ts";
 
 function withThreeBatches() {
   const all = fixture();

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ReadPace } from "../../../../src/core/broker/read/read-pace.js";
-import { FakeClock, settle } from "../../../support/fake-clock.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
+import { ReadPace } from "../../../../src/core/broker/read/read-pace.ts";
+import { FakeClock, settle } from "../../../support/fake-clock.ts";
+import { immediateLane } from "../../../support/immediate-lane.ts";
 
 const MIB = 1_048_576;
 const STEP_MS = 5;

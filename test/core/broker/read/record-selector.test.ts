@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { compileFilter } from "../../../../src/base/filters/compile-filter.js";
-import { offset } from "../../../../src/base/ids.js";
-import { filterLimits, KIB, MIB } from "../../../../src/base/limits.js";
-import type { Frame } from "../../../../src/base/records/frame.js";
-import { frameBytes } from "../../../../src/base/records/frame-codec.js";
-import type { FetchRequest, FetchResult } from "../../../../src/core/broker/data-plane-port.js";
-import { offerKafkaBatch } from "../../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
-import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.js";
-import { settle } from "../../../support/fake-clock.js";
-import { type BatchOptions, kafkaBatch, kafkaRecord } from "../../../support/kafka-records.js";
-import { AT, CompactedCluster, keyedBatch } from "../compaction/compacted-cluster.js";
+import { compileFilter } from "../../../../src/base/filters/compile-filter.ts";
+import { offset } from "../../../../src/base/ids.ts";
+import { filterLimits, KIB, MIB } from "../../../../src/base/limits.ts";
+import type { Frame } from "../../../../src/base/records/frame.ts";
+import { frameBytes } from "../../../../src/base/records/frame-codec.ts";
+import type { FetchRequest, FetchResult } from "../../../../src/core/broker/data-plane-port.ts";
+import { offerKafkaBatch } from "../../../../src/protocols/kafka/listener/records/offer-kafka-batch.ts";
+import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { type BatchOptions, kafkaBatch, kafkaRecord } from "../../../support/kafka-records.ts";
+import { AT, CompactedCluster, keyedBatch } from "../compaction/compacted-cluster.ts";
 
 const { signal } = new AbortController();
 const filter = compileFilter({ key: "a.#" });

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { silentLogger } from "../../../../src/base/ports.js";
-import { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
-import { RetentionJob } from "../../../../src/core/broker/retention/retention-job.js";
-import type { Replica } from "../../../../src/core/replica/replica-ports.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { FakeView } from "../../../support/fake-view.js";
-import { ReplicaList } from "../../../support/replica-list.js";
-import { wallTime } from "../../../support/wall-time.js";
+import { silentLogger } from "../../../../src/base/ports.ts";
+import { Scheduler } from "../../../../src/base/scheduler/scheduler.ts";
+import { RetentionJob } from "../../../../src/core/broker/retention/retention-job.ts";
+import type { Replica } from "../../../../src/core/replica/replica-ports.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { FakeView } from "../../../support/fake-view.ts";
+import { ReplicaList } from "../../../support/replica-list.ts";
+import { wallTime } from "../../../support/wall-time.ts";
 
 const HOUR_MS = 3_600_000;
 

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
-import { KIB, MIB } from "../../../../src/base/limits.js";
-import { silentLogger } from "../../../../src/base/ports.js";
-import { RetentionJob } from "../../../../src/core/broker/retention/retention-job.js";
-import { SegmentedLog } from "../../../../src/core/storage/segments/segmented-log.js";
-import { startTestCluster } from "../../../../src/testing/start-test-cluster.js";
-import { FakeView } from "../../../support/fake-view.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
-import { ReplicaList } from "../../../support/replica-list.js";
-import { wallTime } from "../../../support/wall-time.js";
-import { CompactedCluster } from "../compaction/compacted-cluster.js";
+import { KIB, MIB } from "../../../../src/base/limits.ts";
+import { silentLogger } from "../../../../src/base/ports.ts";
+import { RetentionJob } from "../../../../src/core/broker/retention/retention-job.ts";
+import { SegmentedLog } from "../../../../src/core/storage/segments/segmented-log.ts";
+import { startTestCluster } from "../../../../src/testing/start-test-cluster.ts";
+import { FakeView } from "../../../support/fake-view.ts";
+import { immediateLane } from "../../../support/immediate-lane.ts";
+import { ReplicaList } from "../../../support/replica-list.ts";
+import { wallTime } from "../../../support/wall-time.ts";
+import { CompactedCluster } from "../compaction/compacted-cluster.ts";
 
 const HOUR_MS = 3_600_000;
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset, term } from "../../../../src/base/ids.js";
-import { expiredThrough } from "../../../../src/core/broker/retention/retention.js";
-import type { SegmentInfo } from "../../../../src/core/storage/log.js";
+import { logIndex, offset, term } from "../../../../src/base/ids.ts";
+import { expiredThrough } from "../../../../src/core/broker/retention/retention.ts";
+import type { SegmentInfo } from "../../../../src/core/storage/log.ts";
 
 /** Segments of 100 bytes and 10 entries that ended at these times. */
 const segments = (...ends: number[]): SegmentInfo[] =>

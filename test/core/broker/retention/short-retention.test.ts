@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { startTestCluster } from "../../../../src/testing/start-test-cluster.js";
+import { startTestCluster } from "../../../../src/testing/start-test-cluster.ts";
 
 const MINUTE_MS = 60_000;
 

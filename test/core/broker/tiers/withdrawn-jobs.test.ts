@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { OffsetSet } from "../../../../src/core/broker/formats/offset-set.js";
-import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.js";
-import { captureWithdrawn, restoreWithdrawn } from "../../../../src/core/broker/tiers/objects/withdrawn-jobs.js";
+import { OffsetSet } from "../../../../src/core/broker/formats/offset-set.ts";
+import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.ts";
+import { captureWithdrawn, restoreWithdrawn } from "../../../../src/core/broker/tiers/objects/withdrawn-jobs.ts";
 
 test("a manifest has the newest replaced jobs that fit, and says where they begin", () => {
   const [lost, attached] = [new QueueState(), new QueueState()];

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { transactionLimits } from "../../../../src/base/limits.js";
-import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import { encodeSteps } from "../../../../src/core/broker/formats/steps-codec.js";
-import type { NamedInstance } from "../../../../src/core/broker/transactions/transactions-port.js";
-import { TransactionLog } from "./transaction-log.js";
+import { transactionLimits } from "../../../../src/base/limits.ts";
+import { EntryKind } from "../../../../src/base/records/entry-kind.ts";
+import { encodeSteps } from "../../../../src/core/broker/formats/steps-codec.ts";
+import type { NamedInstance } from "../../../../src/core/broker/transactions/transactions-port.ts";
+import { TransactionLog } from "./transaction-log.ts";
 
 function coordinator() {
   const log = new TransactionLog();

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.js";
-import { refusal } from "../../../support/refusals.js";
-import { clusterWithTopic } from "../../../testing/support.js";
-import { COORDINATOR, orders, ShakenBroker } from "../kafka-transactions/shaken-broker.js";
+import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.ts";
+import { refusal } from "../../../support/refusals.ts";
+import { clusterWithTopic } from "../../../testing/support.ts";
+import { COORDINATOR, orders, ShakenBroker } from "../kafka-transactions/shaken-broker.ts";
 
 const ID = { producerId: 600, epoch: 0 };
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { GroupOffsetTable } from "../../../../src/core/broker/group-offsets/group-offset-table.js";
-import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.js";
-import { TransactionLog } from "./transaction-log.js";
+import { GroupOffsetTable } from "../../../../src/core/broker/group-offsets/group-offset-table.ts";
+import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.ts";
+import { TransactionLog } from "./transaction-log.ts";
 
 const abortedOf = ({ machine }: TransactionLog): number[] => machine.stateOf(AbortedOffsets).offsets.list(0, 100);
 

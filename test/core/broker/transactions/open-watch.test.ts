@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { OpenWatch } from "../../../../src/core/broker/transactions/participant/open-watch.js";
-import type { Participant } from "../../../../src/core/broker/transactions/participant/participant.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
+import { OpenWatch } from "../../../../src/core/broker/transactions/participant/open-watch.ts";
+import type { Participant } from "../../../../src/core/broker/transactions/participant/participant.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { immediateLane } from "../../../support/immediate-lane.ts";
 
 test("a broker asks about every open transaction, even if it has more of them than it asks about at once", async () => {
   const clock = new FakeClock();

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
-import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import { plainHeader } from "../../../../src/base/records/record-batch.js";
-import { encodeSteps } from "../../../../src/core/broker/formats/steps-codec.js";
-import { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
+import { EntryKind } from "../../../../src/base/records/entry-kind.ts";
+import { plainHeader } from "../../../../src/base/records/record-batch.ts";
+import { encodeSteps } from "../../../../src/core/broker/formats/steps-codec.ts";
+import { PartitionState } from "../../../../src/core/broker/partition/partition-state.ts";
 import {
   CoordinatorState,
   type CoordinatorStep,
   type Decision,
-} from "../../../../src/core/broker/transactions/coordinator/coordinator-state.js";
-import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.js";
+} from "../../../../src/core/broker/transactions/coordinator/coordinator-state.ts";
+import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.ts";
 import type {
   ParticipantResult,
   ParticipantStep,
-} from "../../../../src/core/broker/transactions/participant/participant-steps.js";
-import { installedModules } from "../../../../src/installed/state.js";
-import { Partition } from "../queues/state/partition.js";
+} from "../../../../src/core/broker/transactions/participant/participant-steps.ts";
+import { installedModules } from "../../../../src/installed/state.ts";
+import { Partition } from "../queues/state/partition.ts";
 
 /**
  * A partition with transactions. It passes through a snapshot after each of their entries, so every test also shows

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { QuireError } from "../../../../src/base/errors.js";
-import { offset } from "../../../../src/base/ids.js";
-import { Compression, plainHeader } from "../../../../src/base/records/record-batch.js";
-import type { OfferedBatch, ProduceResult } from "../../../../src/core/broker/data-plane-port.js";
-import { recordCodec } from "../../../../src/node/record-codec.js";
-import { RecordsCursor, RecordsEncoder } from "../../../../src/wire/codecs/records-codec.js";
-import { AT, fixture } from "../fixture.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { offset } from "../../../../src/base/ids.ts";
+import { Compression, plainHeader } from "../../../../src/base/records/record-batch.ts";
+import type { OfferedBatch, ProduceResult } from "../../../../src/core/broker/data-plane-port.ts";
+import { recordCodec } from "../../../../src/node/record-codec.ts";
+import { RecordsCursor, RecordsEncoder } from "../../../../src/wire/codecs/records-codec.ts";
+import { AT, fixture } from "../fixture.ts";
 
 const DELTAS = [0, -7, 2 ** 40];
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import type { Reason } from "../../../../src/base/errors.js";
-import type { OfferedBatch } from "../../../../src/core/broker/data-plane-port.js";
-import { checkBatch } from "../../../../src/core/broker/write/check-batch.js";
-import { BASE_TIMESTAMP_MS, batchOf } from "../../../support/batches.js";
-import { refusal } from "../../../support/refusals.js";
+import type { Reason } from "../../../../src/base/errors.ts";
+import type { OfferedBatch } from "../../../../src/core/broker/data-plane-port.ts";
+import { checkBatch } from "../../../../src/core/broker/write/check-batch.ts";
+import { BASE_TIMESTAMP_MS, batchOf } from "../../../support/batches.ts";
+import { refusal } from "../../../support/refusals.ts";
 
 const limits = { recordBytesMax: 100, batchBytesMax: 1_000 };
 const good = batchOf(["a", "b", "c"]);

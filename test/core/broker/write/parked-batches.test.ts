@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { systemClock as clock } from "../../../../src/base/system-ports.js";
-import type { ProduceRequest } from "../../../../src/core/broker/data-plane-port.js";
-import { InflightBytes } from "../../../../src/core/broker/write/inflight-bytes.js";
-import { ParkedBatches } from "../../../../src/core/broker/write/parked-batches.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { systemClock as clock } from "../../../../src/base/system-ports.ts";
+import type { ProduceRequest } from "../../../../src/core/broker/data-plane-port.ts";
+import { InflightBytes } from "../../../../src/core/broker/write/inflight-bytes.ts";
+import { ParkedBatches } from "../../../../src/core/broker/write/parked-batches.ts";
 
 /** Sends batches of these sizes to a stand-in, which then leads. Returns the outcomes in their order. */
 async function outcomesOf(sizes: readonly number[], refusedSize?: number): Promise<string[]> {

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { nodeId, replicaId, type Term, term } from "../../../../src/base/ids.js";
-import { type AcksName, plainHeader } from "../../../../src/base/records/record-batch.js";
-import type { DataPlane, OfferedBatch, ProduceResult } from "../../../../src/core/broker/data-plane-port.js";
-import { RecordsEncoder } from "../../../../src/wire/codecs/records-codec.js";
-import { batchOf } from "../../../support/batches.js";
-import { settle } from "../../../support/fake-clock.js";
-import { refusal } from "../../../support/refusals.js";
-import { AT, fixture } from "../fixture.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { nodeId, replicaId, type Term, term } from "../../../../src/base/ids.ts";
+import { type AcksName, plainHeader } from "../../../../src/base/records/record-batch.ts";
+import type { DataPlane, OfferedBatch, ProduceResult } from "../../../../src/core/broker/data-plane-port.ts";
+import { RecordsEncoder } from "../../../../src/wire/codecs/records-codec.ts";
+import { batchOf } from "../../../support/batches.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { refusal } from "../../../support/refusals.ts";
+import { AT, fixture } from "../fixture.ts";
 
 const produce = (
   dataPlane: DataPlane,

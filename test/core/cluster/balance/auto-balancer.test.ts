@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../../src/base/feature-level.js";
-import { type NodeId, nodeId, replicaId, replicaSetId } from "../../../../src/base/ids.js";
-import { silentLogger } from "../../../../src/base/ports.js";
-import { topicNotFound } from "../../../../src/base/refusals.js";
-import { AutoBalancer, type AutoBalancerOptions } from "../../../../src/core/cluster/balance/auto-balancer.js";
-import type { BalanceGoal } from "../../../../src/core/cluster/balance/balance-types.js";
-import { Balance } from "../../../../src/core/cluster/metadata/balance.js";
-import type { ApplyContext } from "../../../../src/core/cluster/metadata/metadata-section.js";
-import type { BrokerInfo, PartitionInfo, TopicInfo, ViewChange } from "../../../../src/core/cluster/view.js";
-import { FakeClock } from "../../../support/fake-clock.js";
+import { features } from "../../../../src/base/feature-level.ts";
+import { type NodeId, nodeId, replicaId, replicaSetId } from "../../../../src/base/ids.ts";
+import { silentLogger } from "../../../../src/base/ports.ts";
+import { topicNotFound } from "../../../../src/base/refusals.ts";
+import { AutoBalancer, type AutoBalancerOptions } from "../../../../src/core/cluster/balance/auto-balancer.ts";
+import type { BalanceGoal } from "../../../../src/core/cluster/balance/balance-types.ts";
+import { Balance } from "../../../../src/core/cluster/metadata/balance.ts";
+import type { ApplyContext } from "../../../../src/core/cluster/metadata/metadata-section.ts";
+import type { BrokerInfo, PartitionInfo, TopicInfo, ViewChange } from "../../../../src/core/cluster/view.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
 
 const DELAY_MS = 60_000;
 const [ONE, TWO, THREE] = [nodeId(1), nodeId(2), nodeId(3)];

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type NodeId, nodeId } from "../../../../src/base/ids.js";
+import { type NodeId, nodeId } from "../../../../src/base/ids.ts";
 import type {
   BalanceBroker,
   BalanceGoal,
   BalanceInput,
   BalancePartition,
   PlannedMove,
-} from "../../../../src/core/cluster/balance/balance-types.js";
-import { planBalance } from "../../../../src/core/cluster/balance/plan-balance.js";
-import * as fc from "../../../support/fast-check.js";
+} from "../../../../src/core/cluster/balance/balance-types.ts";
+import { planBalance } from "../../../../src/core/cluster/balance/plan-balance.ts";
+import * as fc from "../../../support/fast-check.ts";
 
 const MB = 1_000_000;
 const REBALANCE = { kind: "rebalance" } as const;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkRuleNamesAtLevel, isRuleName } from "../../../../src/base/access/rule-names.js";
-import { features } from "../../../../src/base/feature-level.js";
-import { founding, node } from "../examples.js";
-import { clusterOfThree } from "../fake-cluster.js";
-import { change } from "../group-examples.js";
+import { checkRuleNamesAtLevel, isRuleName } from "../../../../src/base/access/rule-names.ts";
+import { features } from "../../../../src/base/feature-level.ts";
+import { founding, node } from "../examples.ts";
+import { clusterOfThree } from "../fake-cluster.ts";
+import { change } from "../group-examples.ts";
 
 async function controllerAt(featureLevel: number) {
   const broker = (await clusterOfThree({ ...founding(1, 2, 3), featureLevel })).brokers.get(node(1));

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import { METADATA_REPLICA_SET, replicaId } from "../../../../src/base/ids.js";
-import { checkTopicSettings, settingsAtLevel } from "../../../../src/core/cluster/controller/check-topic-settings.js";
-import type { TopicRequest } from "../../../../src/core/cluster/view.js";
-import { EntryKind } from "../../../../src/core/replica/replica-ports.js";
-import { broker, founding, id, node, settings } from "../examples.js";
-import { clusterOfThree, type FakeBroker, type FakeCluster } from "../fake-cluster.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { METADATA_REPLICA_SET, replicaId } from "../../../../src/base/ids.ts";
+import { checkTopicSettings, settingsAtLevel } from "../../../../src/core/cluster/controller/check-topic-settings.ts";
+import type { TopicRequest } from "../../../../src/core/cluster/view.ts";
+import { EntryKind } from "../../../../src/core/replica/replica-ports.ts";
+import { broker, founding, id, node, settings } from "../examples.ts";
+import { clusterOfThree, type FakeBroker, type FakeCluster } from "../fake-cluster.ts";
 
 async function setUp(): Promise<{ cluster: FakeCluster; one: FakeBroker; two: FakeBroker; three: FakeBroker }> {
   const cluster = await clusterOfThree(founding(1, 2, 3));

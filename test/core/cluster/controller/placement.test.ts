@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { type Candidate, place } from "../../../../src/core/cluster/controller/placement.js";
-import * as fc from "../../../support/fast-check.js";
-import { node } from "../examples.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { type Candidate, place } from "../../../../src/core/cluster/controller/placement.ts";
+import * as fc from "../../../support/fast-check.ts";
+import { node } from "../examples.ts";
 
 const candidates = (racks: readonly string[]): Candidate[] =>
   racks.map((rack, at) => ({ nodeId: node(at + 1), rack, replicas: 0, preferredLeaders: 0 }));

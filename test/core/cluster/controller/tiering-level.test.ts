@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { settingsAtLevel } from "../../../../src/core/cluster/controller/check-topic-settings.js";
+import { settingsAtLevel } from "../../../../src/core/cluster/controller/check-topic-settings.ts";
 
 test("below its feature level, tiering is refused, and settings that leave it off do not reach the metadata", () => {
   for (const settings of [{ tiered: true }, { localRetentionMs: 1_000 }])

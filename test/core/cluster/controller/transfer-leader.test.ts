@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type LogIndex, logIndex, nodeId, replicaId, term } from "../../../../src/base/ids.js";
-import { handOver, type Leader } from "../../../../src/core/cluster/controller/transfer-leader.js";
-import { frames } from "../../../support/frames.js";
-import { refusal } from "../../../support/refusals.js";
+import { type LogIndex, logIndex, nodeId, replicaId, term } from "../../../../src/base/ids.ts";
+import { handOver, type Leader } from "../../../../src/core/cluster/controller/transfer-leader.ts";
+import { frames } from "../../../support/frames.ts";
+import { refusal } from "../../../support/refusals.ts";
 
 const member = (id: number) => ({ replicaId: replicaId(id), nodeId: nodeId(id) });
 

@@ -1,18 +1,18 @@
 /** Brokers that form a cluster over a network in memory. Their processes can crash, and their disks can be lost. */
-import { QuireError } from "../../../../src/base/errors.js";
-import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import type { NodeId, ReplicaId } from "../../../../src/base/ids.js";
-import { silentLogger } from "../../../../src/base/ports.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import type { NodeId, ReplicaId } from "../../../../src/base/ids.ts";
+import { silentLogger } from "../../../../src/base/ports.ts";
 import {
   type ClusterMembership,
   decodeClusterMembership,
   type FoundingRecord,
-} from "../../../../src/core/cluster/formation/cluster-membership.js";
-import { Formation } from "../../../../src/core/cluster/formation/formation.js";
-import type { FormationPeers, ProbeAnswer } from "../../../../src/core/cluster/formation/formation-types.js";
-import type { FoundingPeer } from "../../../../src/core/cluster/formation/peer-list.js";
-import { broker, node, seededRandom } from "../examples.js";
-import { ManualClock } from "../manual-clock.js";
+} from "../../../../src/core/cluster/formation/cluster-membership.ts";
+import { Formation } from "../../../../src/core/cluster/formation/formation.ts";
+import type { FormationPeers, ProbeAnswer } from "../../../../src/core/cluster/formation/formation-types.ts";
+import type { FoundingPeer } from "../../../../src/core/cluster/formation/peer-list.ts";
+import { broker, node, seededRandom } from "../examples.ts";
+import { ManualClock } from "../manual-clock.ts";
 
 /** The process crashes before or after its next write of the membership. */
 export type CrashPoint = "before save" | "after save" | undefined;

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
+import { QuireError } from "../../../../src/base/errors.ts";
 import {
   encodeClusterMembership,
   encodeFoundingRecord,
-} from "../../../../src/core/cluster/formation/cluster-membership.js";
-import { decideFormation, type Probed } from "../../../../src/core/cluster/formation/formation-plan.js";
-import { checkPeerList } from "../../../../src/core/cluster/formation/peer-list.js";
-import * as fc from "../../../support/fast-check.js";
-import { broker, founding, node, rid } from "../examples.js";
-import { type CrashPoint, Founders } from "./fake-founders.js";
+} from "../../../../src/core/cluster/formation/cluster-membership.ts";
+import { decideFormation, type Probed } from "../../../../src/core/cluster/formation/formation-plan.ts";
+import { checkPeerList } from "../../../../src/core/cluster/formation/peer-list.ts";
+import * as fc from "../../../support/fast-check.ts";
+import { broker, founding, node, rid } from "../examples.ts";
+import { type CrashPoint, Founders } from "./fake-founders.ts";
 
 const refusal = (reason: string) => (error: unknown) => error instanceof QuireError && error.reason === reason;
 

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../../src/base/feature-level.js";
-import { silentLogger } from "../../../../src/base/ports.js";
-import { encodeFoundingRecord } from "../../../../src/core/cluster/formation/cluster-membership.js";
-import { decideFormation } from "../../../../src/core/cluster/formation/formation-plan.js";
-import type { ProbeAnswer } from "../../../../src/core/cluster/formation/formation-types.js";
-import { FounderCalls } from "../../../../src/core/cluster/formation/founder-calls.js";
-import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.js";
-import { FakeView } from "../../../support/fake-view.js";
-import { broker, founding, node } from "../examples.js";
-import { ManualClock } from "../manual-clock.js";
+import { features } from "../../../../src/base/feature-level.ts";
+import { silentLogger } from "../../../../src/base/ports.ts";
+import { encodeFoundingRecord } from "../../../../src/core/cluster/formation/cluster-membership.ts";
+import { decideFormation } from "../../../../src/core/cluster/formation/formation-plan.ts";
+import type { ProbeAnswer } from "../../../../src/core/cluster/formation/formation-types.ts";
+import { FounderCalls } from "../../../../src/core/cluster/formation/founder-calls.ts";
+import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.ts";
+import { FakeView } from "../../../support/fake-view.ts";
+import { broker, founding, node } from "../examples.ts";
+import { ManualClock } from "../manual-clock.ts";
 
 const record = founding(1);
 const formed: ProbeAnswer = {

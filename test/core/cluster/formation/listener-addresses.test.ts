@@ -1,17 +1,17 @@
 /** The addresses of listeners on their way from a broker into the metadata. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
-import { limits } from "../../../../src/base/limits.js";
-import { silentLogger } from "../../../../src/base/ports.js";
-import { Registration } from "../../../../src/core/cluster/formation/registration.js";
-import { Brokers } from "../../../../src/core/cluster/metadata/brokers.js";
-import { decodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.js";
-import { brokerInfoFrom, brokerMessage } from "../../../../src/core/links/formation-messages.js";
-import { peerService } from "../../../../src/core/links/peer-service.js";
-import { broker, founding, node, rid } from "../examples.js";
-import { clusterOfThree } from "../fake-cluster.js";
+import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { METADATA_REPLICA_SET } from "../../../../src/base/ids.ts";
+import { limits } from "../../../../src/base/limits.ts";
+import { silentLogger } from "../../../../src/base/ports.ts";
+import { Registration } from "../../../../src/core/cluster/formation/registration.ts";
+import { Brokers } from "../../../../src/core/cluster/metadata/brokers.ts";
+import { decodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.ts";
+import { brokerInfoFrom, brokerMessage } from "../../../../src/core/links/formation-messages.ts";
+import { peerService } from "../../../../src/core/links/peer-service.ts";
+import { broker, founding, node, rid } from "../examples.ts";
+import { clusterOfThree } from "../fake-cluster.ts";
 
 const listeners = { kafka: "two:9092", pigeon: "two:7070" };
 

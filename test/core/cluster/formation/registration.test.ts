@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
-import { silentLogger } from "../../../../src/base/ports.js";
-import { Registration } from "../../../../src/core/cluster/formation/registration.js";
-import type { BrokerInfo, ClusterView } from "../../../../src/core/cluster/view.js";
-import { broker, founding, node } from "../examples.js";
-import { clusterOfThree } from "../fake-cluster.js";
-import { ManualClock } from "../manual-clock.js";
+import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { METADATA_REPLICA_SET } from "../../../../src/base/ids.ts";
+import { silentLogger } from "../../../../src/base/ports.ts";
+import { Registration } from "../../../../src/core/cluster/formation/registration.ts";
+import type { BrokerInfo, ClusterView } from "../../../../src/core/cluster/view.ts";
+import { broker, founding, node } from "../examples.ts";
+import { clusterOfThree } from "../fake-cluster.ts";
+import { ManualClock } from "../manual-clock.ts";
 
 test("a broker registers a new address, also after failures, and then sets no timer", async () => {
   const cluster = await clusterOfThree(founding(1, 2, 3));

@@ -2,19 +2,19 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import type { AccessRule, Quota } from "../../../../src/base/access/access.js";
-import { features } from "../../../../src/base/feature-level.js";
-import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
-import { accessLimits } from "../../../../src/base/limits.js";
-import { secretBytes } from "../../../../src/base/system-ports.js";
-import type { AccessCommand, CreateToken, PasswordVerifiers } from "../../../../src/core/cluster/access-info.js";
-import { LocalAccess } from "../../../../src/core/cluster/local-access.js";
-import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
-import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.js";
-import { FakeAccess } from "../../../support/fake-access.js";
-import { refusal } from "../../../support/refusals.js";
-import { founding, node } from "../examples.js";
-import { clusterOfThree } from "../fake-cluster.js";
+import type { AccessRule, Quota } from "../../../../src/base/access/access.ts";
+import { features } from "../../../../src/base/feature-level.ts";
+import { METADATA_REPLICA_SET } from "../../../../src/base/ids.ts";
+import { accessLimits } from "../../../../src/base/limits.ts";
+import { secretBytes } from "../../../../src/base/system-ports.ts";
+import type { AccessCommand, CreateToken, PasswordVerifiers } from "../../../../src/core/cluster/access-info.ts";
+import { LocalAccess } from "../../../../src/core/cluster/local-access.ts";
+import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.ts";
+import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.ts";
+import { FakeAccess } from "../../../support/fake-access.ts";
+import { refusal } from "../../../support/refusals.ts";
+import { founding, node } from "../examples.ts";
+import { clusterOfThree } from "../fake-cluster.ts";
 
 const rule = (principal: string, name = "orders"): AccessRule => ({
   principal,

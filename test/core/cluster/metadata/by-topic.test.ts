@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ByTopic } from "../../../../src/core/cluster/metadata/by-topic.js";
+import { ByTopic } from "../../../../src/core/cluster/metadata/by-topic.ts";
 
 test("the size and the names follow every change, and asking for them visits no other item", () => {
   let visits = 0;

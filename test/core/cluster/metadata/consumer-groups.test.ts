@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { limits } from "../../../../src/base/limits.js";
-import { isNewer } from "../../../../src/core/broker/groups/group-compare.js";
-import type { GroupChange, GroupInfo } from "../../../../src/core/cluster/group-info.js";
-import { LocalView } from "../../../../src/core/cluster/local-view.js";
-import { applyGroupChange } from "../../../../src/core/cluster/metadata/group-change.js";
-import { decodeCommand, encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.js";
-import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
-import type { MetadataCommand } from "../../../../src/core/cluster/metadata/metadata-sections.js";
-import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.js";
-import { EntryKind, type Frame } from "../../../../src/core/replica/replica-ports.js";
-import * as fc from "../../../support/fast-check.js";
-import { founding, id, node, spec } from "../examples.js";
-import { change, member } from "../group-examples.js";
-import { ManualClock } from "../manual-clock.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { limits } from "../../../../src/base/limits.ts";
+import { isNewer } from "../../../../src/core/broker/groups/group-compare.ts";
+import type { GroupChange, GroupInfo } from "../../../../src/core/cluster/group-info.ts";
+import { LocalView } from "../../../../src/core/cluster/local-view.ts";
+import { applyGroupChange } from "../../../../src/core/cluster/metadata/group-change.ts";
+import { decodeCommand, encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.ts";
+import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.ts";
+import type { MetadataCommand } from "../../../../src/core/cluster/metadata/metadata-sections.ts";
+import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.ts";
+import { EntryKind, type Frame } from "../../../../src/core/replica/replica-ports.ts";
+import * as fc from "../../../support/fast-check.ts";
+import { founding, id, node, spec } from "../examples.ts";
+import { change, member } from "../group-examples.ts";
+import { ManualClock } from "../manual-clock.ts";
 
 const refusal = (reason: string) => (error: unknown) => error instanceof QuireError && error.reason === reason;
 

@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { METADATA_REPLICA_SET } from "../../../../src/base/ids.ts";
 import {
   decodeFoundingRecord,
   encodeFoundingRecord,
   makeFoundingRecord,
-} from "../../../../src/core/cluster/formation/cluster-membership.js";
-import { decodeCommand, encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.js";
-import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
-import type { MetadataCommand } from "../../../../src/core/cluster/metadata/metadata-sections.js";
-import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.js";
-import { EntryKind, type Frame } from "../../../../src/core/replica/replica-ports.js";
-import { broker, founding, node, spec } from "../examples.js";
-import { clusterOfThree, type FakeBroker, type FakeCluster } from "../fake-cluster.js";
-import { Founders } from "../formation/fake-founders.js";
-import { change } from "../group-examples.js";
-import { releasedCommands, releasedFoundingRecord, releasedSnapshot } from "./released-metadata.js";
+} from "../../../../src/core/cluster/formation/cluster-membership.ts";
+import { decodeCommand, encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.ts";
+import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.ts";
+import type { MetadataCommand } from "../../../../src/core/cluster/metadata/metadata-sections.ts";
+import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.ts";
+import { EntryKind, type Frame } from "../../../../src/core/replica/replica-ports.ts";
+import { broker, founding, node, spec } from "../examples.ts";
+import { clusterOfThree, type FakeBroker, type FakeCluster } from "../fake-cluster.ts";
+import { Founders } from "../formation/fake-founders.ts";
+import { change } from "../group-examples.ts";
+import { releasedCommands, releasedFoundingRecord, releasedSnapshot } from "./released-metadata.ts";
 
 const refusal =
   (reason: string, message = /./) =>

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FormerUsers } from "../../../../src/core/cluster/metadata/former-users.js";
+import { FormerUsers } from "../../../../src/core/cluster/metadata/former-users.ts";
 
 const userOf = (id: number) => ({ id, name: `u${id}`, roles: [], rules: [] });
 

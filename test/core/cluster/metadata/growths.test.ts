@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { growthsAfter, withFences } from "../../../../src/core/cluster/metadata/growths.js";
-import { FakeView } from "../../../support/fake-view.js";
+import { growthsAfter, withFences } from "../../../../src/core/cluster/metadata/growths.ts";
+import { FakeView } from "../../../support/fake-view.ts";
 
 const topic = new FakeView(1).addTopic("orders", 2);
 

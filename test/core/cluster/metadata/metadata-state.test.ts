@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { features } from "../../../../src/base/feature-level.js";
-import { type LogIndex, METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
-import { limits } from "../../../../src/base/limits.js";
-import { decodeCommand, encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.js";
-import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
-import type { MetadataCommand } from "../../../../src/core/cluster/metadata/metadata-sections.js";
-import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.js";
-import { EPOCHS_PER_INIT } from "../../../../src/core/cluster/metadata/producers.js";
-import type { StoredTopic } from "../../../../src/core/cluster/metadata/topics.js";
-import type { ProducerInfo } from "../../../../src/core/cluster/view.js";
-import { EntryKind, type Frame } from "../../../../src/core/replica/replica-ports.js";
-import * as fc from "../../../support/fast-check.js";
-import { broker, founding, id, node, settings, spec } from "../examples.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { features } from "../../../../src/base/feature-level.ts";
+import { type LogIndex, METADATA_REPLICA_SET } from "../../../../src/base/ids.ts";
+import { limits } from "../../../../src/base/limits.ts";
+import { decodeCommand, encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.ts";
+import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.ts";
+import type { MetadataCommand } from "../../../../src/core/cluster/metadata/metadata-sections.ts";
+import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.ts";
+import { EPOCHS_PER_INIT } from "../../../../src/core/cluster/metadata/producers.ts";
+import type { StoredTopic } from "../../../../src/core/cluster/metadata/topics.ts";
+import type { ProducerInfo } from "../../../../src/core/cluster/view.ts";
+import { EntryKind, type Frame } from "../../../../src/core/replica/replica-ports.ts";
+import * as fc from "../../../support/fast-check.ts";
+import { broker, founding, id, node, settings, spec } from "../examples.ts";
 
 const refusal = (reason: string) => (error: unknown) => error instanceof QuireError && error.reason === reason;
 

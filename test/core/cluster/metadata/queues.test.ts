@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import { queueLimits } from "../../../../src/base/limits.js";
-import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.js";
-import { founding, node, spec } from "../examples.js";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { queueLimits } from "../../../../src/base/limits.ts";
+import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.ts";
+import { founding, node, spec } from "../examples.ts";
 
 test("a schedule can be set unchanged while the schedules exceed their size limit", () => {
   const state = new MetadataState({ ...founding(1, 2, 3), featureLevel: NEWEST_FEATURE_LEVEL });

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseJsonInSlices } from "../../../../src/base/algorithms/parse-json-in-slices.js";
-import { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
-import { finish } from "../../../../src/base/scheduler/sliced.js";
-import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
-import { founding, node, spec } from "../examples.js";
-import { ManualClock } from "../manual-clock.js";
+import { parseJsonInSlices } from "../../../../src/base/algorithms/parse-json-in-slices.ts";
+import { Scheduler } from "../../../../src/base/scheduler/scheduler.ts";
+import { finish } from "../../../../src/base/scheduler/sliced.ts";
+import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.ts";
+import { founding, node, spec } from "../examples.ts";
+import { ManualClock } from "../manual-clock.ts";
 
 function machineWith(topics: number) {
   const clock = new ManualClock();

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../../src/base/feature-level.js";
-import type { NodeId } from "../../../../src/base/ids.js";
-import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.js";
-import type { Absence } from "../../../../src/core/cluster/rebuild/absence.js";
-import { countAbsence } from "../../../../src/core/cluster/rebuild/count-absence.js";
-import { describeAbsence, shownAbsences } from "../../../../src/core/cluster/rebuild/describe-absence.js";
-import { planRebuild, type RebuildInput } from "../../../../src/core/cluster/rebuild/plan-rebuild.js";
-import { broker, founding, id, node, spec } from "../examples.js";
+import { features } from "../../../../src/base/feature-level.ts";
+import type { NodeId } from "../../../../src/base/ids.ts";
+import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.ts";
+import type { Absence } from "../../../../src/core/cluster/rebuild/absence.ts";
+import { countAbsence } from "../../../../src/core/cluster/rebuild/count-absence.ts";
+import { describeAbsence, shownAbsences } from "../../../../src/core/cluster/rebuild/describe-absence.ts";
+import { planRebuild, type RebuildInput } from "../../../../src/core/cluster/rebuild/plan-rebuild.ts";
+import { broker, founding, id, node, spec } from "../examples.ts";
 
 const ABSENT = node(3);
 const NOTE: Absence = { nodeId: ABSENT, countedMs: 9, delayMs: 9, phase: "rebuilding", moves: 0, obstacles: [] };

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB } from "../../../../src/base/limits.js";
-import { TailBlocks } from "../../../../src/core/storage/cache/tail-blocks.js";
-import { frames } from "../../../support/frames.js";
+import { KIB } from "../../../../src/base/limits.ts";
+import { TailBlocks } from "../../../../src/core/storage/cache/tail-blocks.ts";
+import { frames } from "../../../support/frames.ts";
 
 const BLOCK_BYTES = 512 * KIB;
 const HALF = BLOCK_BYTES / 2 - 100;

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type LogIndex, logIndex } from "../../../../src/base/ids.js";
-import { KIB } from "../../../../src/base/limits.js";
-import type { Frame } from "../../../../src/base/records/frame.js";
-import { frameBytes } from "../../../../src/base/records/frame-codec.js";
-import { TailCache } from "../../../../src/core/storage/cache/tail-cache.js";
-import type { TailWindow } from "../../../../src/core/storage/cache/tail-window.js";
-import * as fc from "../../../support/fast-check.js";
-import { frames, makerOf } from "../../../support/frames.js";
+import { type LogIndex, logIndex } from "../../../../src/base/ids.ts";
+import { KIB } from "../../../../src/base/limits.ts";
+import type { Frame } from "../../../../src/base/records/frame.ts";
+import { frameBytes } from "../../../../src/base/records/frame-codec.ts";
+import { TailCache } from "../../../../src/core/storage/cache/tail-cache.ts";
+import type { TailWindow } from "../../../../src/core/storage/cache/tail-window.ts";
+import * as fc from "../../../support/fast-check.ts";
+import { frames, makerOf } from "../../../support/frames.ts";
 
 const at = logIndex;
 const BYTES = 1_100;

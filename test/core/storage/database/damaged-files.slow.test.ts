@@ -7,12 +7,12 @@ import { cp, mkdir, mkdtemp, open, readdir, readFile, rm, stat, truncate, writeF
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import { systemClock } from "../../../../src/base/system-ports.js";
-import { LevelFiles } from "../../../../src/core/storage/database/level/level-files.js";
-import { LevelProcess } from "../../../../src/core/storage/database/level/level-process.js";
-import { type LevelStore, openLevelStore } from "../../../../src/core/storage/database/level-store.js";
-import { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import { until } from "../../../support/until.js";
+import { systemClock } from "../../../../src/base/system-ports.ts";
+import { LevelFiles } from "../../../../src/core/storage/database/level/level-files.ts";
+import { LevelProcess } from "../../../../src/core/storage/database/level/level-process.ts";
+import { type LevelStore, openLevelStore } from "../../../../src/core/storage/database/level-store.ts";
+import { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import { until } from "../../../support/until.ts";
 
 const SEEDS = process.env["TEST_THOROUGH"] ? 300 : 6;
 const KEYS = 200;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DatabaseContent } from "../../../../src/core/storage/database/database-content.js";
+import { DatabaseContent } from "../../../../src/core/storage/database/database-content.ts";
 
 test("the content keeps apart all keys below a prefix, whether they end with a number or only resemble one", () => {
   const ends = [

@@ -3,7 +3,7 @@ import { mkdtemp, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { levelCalls } from "../../../../src/core/storage/database/level/level-calls.js";
+import { levelCalls } from "../../../../src/core/storage/database/level/level-calls.ts";
 
 test("on macOS a write is followed by a sync of Node, which flushes the drive's cache, and fails with it", async (t) => {
   const folder = await mkdtemp(join(tmpdir(), "quire-level-"));

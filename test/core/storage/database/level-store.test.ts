@@ -4,12 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { Level } from "level";
-import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../../../src/base/ids.js";
-import type { Configuration } from "../../../../src/core/consensus/types.js";
-import { levelCalls } from "../../../../src/core/storage/database/level/level-calls.js";
-import { LevelProcess } from "../../../../src/core/storage/database/level/level-process.js";
-import { openLevelStore } from "../../../../src/core/storage/database/level-store.js";
-import type { Snapshot } from "../../../../src/core/storage/replica-store.js";
+import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../../../src/base/ids.ts";
+import type { Configuration } from "../../../../src/core/consensus/types.ts";
+import { levelCalls } from "../../../../src/core/storage/database/level/level-calls.ts";
+import { LevelProcess } from "../../../../src/core/storage/database/level/level-process.ts";
+import { openLevelStore } from "../../../../src/core/storage/database/level-store.ts";
+import type { Snapshot } from "../../../../src/core/storage/replica-store.ts";
 
 const folder = await mkdtemp(join(tmpdir(), "quire-store-"));
 after(() => rm(folder, { recursive: true }));

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import type { Database } from "../../../../src/core/storage/database/database.js";
-import { DatabaseContent } from "../../../../src/core/storage/database/database-content.js";
-import { MirroredDatabase } from "../../../../src/core/storage/database/mirrored-database.js";
+import type { Database } from "../../../../src/core/storage/database/database.ts";
+import { DatabaseContent } from "../../../../src/core/storage/database/database-content.ts";
+import { MirroredDatabase } from "../../../../src/core/storage/database/mirrored-database.ts";
 
 /** A database in memory with asynchronous batches. `delay` delays the answers to reads. */
 function inMemory(delay: () => Promise<void> = async () => undefined): Database {

@@ -4,12 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { Level } from "level";
-import { replicaSetId, term } from "../../../../src/base/ids.js";
-import { encodeValue } from "../../../../src/core/storage/database/database-content.js";
-import { levelDatabases } from "../../../../src/core/storage/database/level-database.js";
-import { openLevelStore, openStoreIn } from "../../../../src/core/storage/database/level-store.js";
-import type { Note } from "../../../../src/core/storage/database/note.js";
-import { type Finding, rightCopy } from "../../../../src/core/storage/database/open-mirrored.js";
+import { replicaSetId, term } from "../../../../src/base/ids.ts";
+import { encodeValue } from "../../../../src/core/storage/database/database-content.ts";
+import { levelDatabases } from "../../../../src/core/storage/database/level-database.ts";
+import { openLevelStore, openStoreIn } from "../../../../src/core/storage/database/level-store.ts";
+import type { Note } from "../../../../src/core/storage/database/note.ts";
+import { type Finding, rightCopy } from "../../../../src/core/storage/database/open-mirrored.ts";
 
 const folder = await mkdtemp(join(tmpdir(), "quire-mirror-"));
 after(() => rm(folder, { recursive: true }));

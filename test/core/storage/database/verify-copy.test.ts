@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { QuireError } from "../../../../src/base/errors.js";
-import type { Database, Databases } from "../../../../src/core/storage/database/database.js";
-import { type LevelStore, openStoreIn } from "../../../../src/core/storage/database/level-store.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import type { Database, Databases } from "../../../../src/core/storage/database/database.ts";
+import { type LevelStore, openStoreIn } from "../../../../src/core/storage/database/level-store.ts";
 
 const COPIES = ["db", "db-copy"] as const;
 const KEYS = Array.from({ length: 2500 }, (_, at) => `key-${at}`);

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { constants } from "node:fs";
 import { tmpdir } from "node:os";
 import { type TestContext, test } from "node:test";
-import { DIRECT_READ_BYTES_MIN as LARGE } from "../../../../src/core/storage/disk/direct-read.js";
-import { nodeFiles } from "../../../../src/core/storage/disk/node-files.js";
-import { type OpenFile, readFully } from "../../../../src/core/storage/files.js";
-import { bytesOf, directDescriptors, opened, written } from "../../../support/direct-files.js";
-import * as fc from "../../../support/fast-check.js";
-import { until } from "../../../support/until.js";
+import { DIRECT_READ_BYTES_MIN as LARGE } from "../../../../src/core/storage/disk/direct-read.ts";
+import { nodeFiles } from "../../../../src/core/storage/disk/node-files.ts";
+import { type OpenFile, readFully } from "../../../../src/core/storage/files.ts";
+import { bytesOf, directDescriptors, opened, written } from "../../../support/direct-files.ts";
+import * as fc from "../../../support/fast-check.ts";
+import { until } from "../../../support/until.ts";
 
 const BYTES = 3_000_001;
 

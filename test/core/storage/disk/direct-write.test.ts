@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { constants } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
-import { DIRECT_BYTES_MIN as LARGE } from "../../../../src/core/storage/disk/direct-write.js";
-import { nodeFiles } from "../../../../src/core/storage/disk/node-files.js";
-import { bytesOf, directDescriptors, opened, temporaryFolder, written } from "../../../support/direct-files.js";
-import * as fc from "../../../support/fast-check.js";
-import { until } from "../../../support/until.js";
+import { DIRECT_BYTES_MIN as LARGE } from "../../../../src/core/storage/disk/direct-write.ts";
+import { nodeFiles } from "../../../../src/core/storage/disk/node-files.ts";
+import { bytesOf, directDescriptors, opened, temporaryFolder, written } from "../../../support/direct-files.ts";
+import * as fc from "../../../support/fast-check.ts";
+import { until } from "../../../support/until.ts";
 
 /** Lengths of the pieces, used again and again. */
 function chunksOf(bytes: Buffer, lengths: readonly number[]): Buffer[] {

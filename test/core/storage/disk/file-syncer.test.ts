@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { type TestContext, test } from "node:test";
-import { systemClock } from "../../../../src/base/system-ports.js";
-import { BUSY_FILES_MAX, BUSY_MS, SYNCED_WRITE_BYTES_MAX } from "../../../../src/core/storage/disk/file-syncer.js";
-import { type OpenFile, syncFile, writeFully } from "../../../../src/core/storage/files.js";
-import { bytesOf, opened, written } from "../../../support/direct-files.js";
-import { until } from "../../../support/until.js";
+import { systemClock } from "../../../../src/base/system-ports.ts";
+import { BUSY_FILES_MAX, BUSY_MS, SYNCED_WRITE_BYTES_MAX } from "../../../../src/core/storage/disk/file-syncer.ts";
+import { type OpenFile, syncFile, writeFully } from "../../../../src/core/storage/files.ts";
+import { bytesOf, opened, written } from "../../../support/direct-files.ts";
+import { until } from "../../../support/until.ts";
 
 const ON_LINUX = { skip: process.platform !== "linux" && "only Linux syncs within a write" };
 const SMALL = bytesOf(100, 1);

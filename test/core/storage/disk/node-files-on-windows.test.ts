@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import fsp from "node:fs/promises";
 import { test } from "node:test";
-import { nodeFiles } from "../../../../src/core/storage/disk/node-files.js";
-import { replaceFile } from "../../../../src/core/storage/files.js";
-import { temporaryFolder } from "../../../support/direct-files.js";
-import { pretendPlatform } from "../../../support/pretend-platform.js";
+import { nodeFiles } from "../../../../src/core/storage/disk/node-files.ts";
+import { replaceFile } from "../../../../src/core/storage/files.ts";
+import { temporaryFolder } from "../../../support/direct-files.ts";
+import { pretendPlatform } from "../../../support/pretend-platform.ts";
 
 const refuse = (): Promise<never> =>
   Promise.reject(Object.assign(new Error("operation not permitted"), { code: "EPERM" }));

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MIB } from "../../../../src/base/limits.js";
-import { DiskSpace } from "../../../../src/core/storage/disk-space.js";
-import { DiskMonitor } from "../../../../src/core/storage/health/disk-monitor.js";
-import { FakeClock, settle } from "../../../support/fake-clock.js";
-import { FaultyFiles } from "../../../support/faulty-files.js";
+import { MIB } from "../../../../src/base/limits.ts";
+import { DiskSpace } from "../../../../src/core/storage/disk-space.ts";
+import { DiskMonitor } from "../../../../src/core/storage/health/disk-monitor.ts";
+import { FakeClock, settle } from "../../../support/fake-clock.ts";
+import { FaultyFiles } from "../../../support/faulty-files.ts";
 
 async function setUp() {
   const clock = new FakeClock();

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
-import { replicaId, replicaSetId } from "../../../../src/base/ids.js";
-import type { Frame } from "../../../../src/base/records/frame.js";
+import { replicaId, replicaSetId } from "../../../../src/base/ids.ts";
+import type { Frame } from "../../../../src/base/records/frame.ts";
 import {
   decodeFileHeader,
   encodeFileHeader,
@@ -10,9 +10,9 @@ import {
   type JournalPart,
   readFrames,
   readGroup,
-} from "../../../../src/core/storage/journal/journal-codec.js";
-import * as fc from "../../../support/fast-check.js";
-import { makerOf } from "../../../support/frames.js";
+} from "../../../../src/core/storage/journal/journal-codec.ts";
+import * as fc from "../../../support/fast-check.ts";
+import { makerOf } from "../../../support/frames.ts";
 
 const { frame } = makerOf("mixed");
 const GROUP_BYTES_MAX = 64_000;

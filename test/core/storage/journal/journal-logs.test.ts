@@ -1,9 +1,9 @@
 /** Logs with a journal: the way of their entries to disk, and their contents after a crash. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset, term } from "../../../../src/base/ids.js";
-import { KIB } from "../../../../src/base/limits.js";
-import { frames } from "../../../support/frames.js";
+import { logIndex, offset, term } from "../../../../src/base/ids.ts";
+import { KIB } from "../../../../src/base/limits.ts";
+import { frames } from "../../../support/frames.ts";
 import {
   entriesOf,
   JOURNAL_FOLDER,
@@ -11,8 +11,8 @@ import {
   type JournalProcess,
   logFolderOf,
   turnsUntil,
-} from "../../../support/journal-disk.js";
-import { openTestLog, type TestLog } from "../../../support/storage-log.js";
+} from "../../../support/journal-disk.ts";
+import { openTestLog, type TestLog } from "../../../support/storage-log.ts";
 
 const LARGE_BYTES = 33 * KIB;
 

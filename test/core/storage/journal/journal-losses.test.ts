@@ -1,11 +1,11 @@
 /** Losses in the journal, in the process that finds them and in later ones. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex } from "../../../../src/base/ids.js";
-import type { Doubt } from "../../../../src/core/consensus/types.js";
-import { makerOf } from "../../../support/frames.js";
-import { entriesOf, JOURNAL_FOLDER, JournalDisk, recordOf, turnsUntil } from "../../../support/journal-disk.js";
-import type { TestLog } from "../../../support/storage-log.js";
+import { logIndex } from "../../../../src/base/ids.ts";
+import type { Doubt } from "../../../../src/core/consensus/types.ts";
+import { makerOf } from "../../../support/frames.ts";
+import { entriesOf, JOURNAL_FOLDER, JournalDisk, recordOf, turnsUntil } from "../../../support/journal-disk.ts";
+import type { TestLog } from "../../../support/storage-log.ts";
 
 const { frames } = makerOf("mixed");
 

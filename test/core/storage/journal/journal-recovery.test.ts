@@ -1,10 +1,10 @@
 /** Journals after several faults in a row. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { logIndex } from "../../../../src/base/ids.js";
-import { JOURNAL_FOLDER } from "../../../support/journal-disk.js";
-import { until } from "../../../support/until.js";
-import { add, addSynced, openLog, sceneOf, termsOf, turns } from "./scene.js";
+import { logIndex } from "../../../../src/base/ids.ts";
+import { JOURNAL_FOLDER } from "../../../support/journal-disk.ts";
+import { until } from "../../../support/until.ts";
+import { add, addSynced, openLog, sceneOf, termsOf, turns } from "./scene.ts";
 
 const alive = setInterval(() => undefined, 1_000);
 after(() => clearInterval(alive));

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex } from "../../../../src/base/ids.js";
-import { KIB } from "../../../../src/base/limits.js";
-import { headerBytesOf } from "../../../../src/base/records/frame-codec.js";
-import { GROUP_HEADER_BYTES, partBytes } from "../../../../src/core/storage/journal/journal-codec.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { frame } from "../../../support/frames.js";
-import { JournalDisk, type JournalProcess, turnsUntil } from "../../../support/journal-disk.js";
-import type { TestLog } from "../../../support/storage-log.js";
+import { logIndex } from "../../../../src/base/ids.ts";
+import { KIB } from "../../../../src/base/limits.ts";
+import { headerBytesOf } from "../../../../src/base/records/frame-codec.ts";
+import { GROUP_HEADER_BYTES, partBytes } from "../../../../src/core/storage/journal/journal-codec.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { frame } from "../../../support/frames.ts";
+import { JournalDisk, type JournalProcess, turnsUntil } from "../../../support/journal-disk.ts";
+import type { TestLog } from "../../../support/storage-log.ts";
 
 const BODY_BYTES = 20;
 const isJournal = (path: string): boolean => path.endsWith(".journal");

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
-import { RetryingFiles } from "../../../../src/core/storage/disk/retrying-files.js";
+import { RetryingFiles } from "../../../../src/core/storage/disk/retrying-files.ts";
 import {
   encodeFileHeader,
   JOURNAL_HEADER_BYTES,
   readGroup,
-} from "../../../../src/core/storage/journal/journal-codec.js";
-import { type RecoveredJournal, recoverJournal } from "../../../../src/core/storage/journal/recover-journal.js";
-import type { JournalTail } from "../../../../src/core/storage/journal/replay.js";
-import { FaultyFiles } from "../../../support/faulty-files.js";
-import { makerOf } from "../../../support/frames.js";
-import { createImmediateClock } from "../../../support/immediate-clock.js";
-import { JOURNAL_FOLDER, recordOf } from "../../../support/journal-disk.js";
-import { groupBytes, journalPath, partOf, writeJournalFile } from "../../../support/journal-files.js";
+} from "../../../../src/core/storage/journal/journal-codec.ts";
+import { type RecoveredJournal, recoverJournal } from "../../../../src/core/storage/journal/recover-journal.ts";
+import type { JournalTail } from "../../../../src/core/storage/journal/replay.ts";
+import { FaultyFiles } from "../../../support/faulty-files.ts";
+import { makerOf } from "../../../support/frames.ts";
+import { createImmediateClock } from "../../../support/immediate-clock.ts";
+import { JOURNAL_FOLDER, recordOf } from "../../../support/journal-disk.ts";
+import { groupBytes, journalPath, partOf, writeJournalFile } from "../../../support/journal-files.ts";
 
 const { frames } = makerOf("mixed");
 

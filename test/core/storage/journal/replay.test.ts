@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset, term } from "../../../../src/base/ids.js";
-import type { Frame } from "../../../../src/base/records/frame.js";
-import { frameBytes } from "../../../../src/base/records/frame-codec.js";
-import type { Doubt } from "../../../../src/core/consensus/types.js";
-import { type JournalTail, type Replay, replayOf } from "../../../../src/core/storage/journal/replay.js";
-import { LogState } from "../../../../src/core/storage/segments/log-state.js";
-import { frames } from "../../../support/frames.js";
-import { contractSettings } from "../log-contract.js";
+import { logIndex, offset, term } from "../../../../src/base/ids.ts";
+import type { Frame } from "../../../../src/base/records/frame.ts";
+import { frameBytes } from "../../../../src/base/records/frame-codec.ts";
+import type { Doubt } from "../../../../src/core/consensus/types.ts";
+import { type JournalTail, type Replay, replayOf } from "../../../../src/core/storage/journal/replay.ts";
+import { LogState } from "../../../../src/core/storage/segments/log-state.ts";
+import { frames } from "../../../support/frames.ts";
+import { contractSettings } from "../log-contract.ts";
 
 /** Returns a log that begins after entry `start` and has these entries in its segments. */
 function logWith(held: readonly Frame[], start = 0): LogState {

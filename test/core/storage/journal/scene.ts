@@ -1,11 +1,11 @@
 /** Logs with a journal whose files are so small that it always begins a new one. Uses the real clock. */
 
-import { systemClock } from "../../../../src/base/system-ports.js";
-import type { Journal, JournalLimits } from "../../../../src/core/storage/journal/journal.js";
-import type { LogSettings } from "../../../../src/core/storage/log.js";
-import { frame } from "../../../support/frames.js";
-import { JournalDisk, recordOf } from "../../../support/journal-disk.js";
-import type { TestLog } from "../../../support/storage-log.js";
+import { systemClock } from "../../../../src/base/system-ports.ts";
+import type { Journal, JournalLimits } from "../../../../src/core/storage/journal/journal.ts";
+import type { LogSettings } from "../../../../src/core/storage/log.ts";
+import { frame } from "../../../support/frames.ts";
+import { JournalDisk, recordOf } from "../../../support/journal-disk.ts";
+import type { TestLog } from "../../../support/storage-log.ts";
 
 const LIMITS: JournalLimits = { partBytesMax: 1_500, fileBytes: 3_000, bytesMax: 1e6, ageMsMax: 60_000 };
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
-import { type UnwrittenLog, WriteBehind } from "../../../../src/core/storage/journal/write-behind.js";
-import { FakeClock } from "../../../support/fake-clock.js";
+import { Scheduler } from "../../../../src/base/scheduler/scheduler.ts";
+import { type UnwrittenLog, WriteBehind } from "../../../../src/core/storage/journal/write-behind.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
 
 const limits = { bytesMax: 1_000, ageMsMax: 10_000 };
 const FILE = 1;

@@ -1,11 +1,11 @@
 /** Logs with `flush: interval`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex } from "../../../../src/base/ids.js";
-import { FaultyFiles } from "../../../support/faulty-files.js";
-import { frames } from "../../../support/frames.js";
-import { openTestLog } from "../../../support/storage-log.js";
-import { turns } from "../journal/scene.js";
+import { logIndex } from "../../../../src/base/ids.ts";
+import { FaultyFiles } from "../../../support/faulty-files.ts";
+import { frames } from "../../../support/frames.ts";
+import { openTestLog } from "../../../support/storage-log.ts";
+import { turns } from "../journal/scene.ts";
 
 test("with deferred syncs an entry is reported when it is written, and synced within the interval", async () => {
   const files = new FaultyFiles();

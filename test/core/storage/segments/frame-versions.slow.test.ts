@@ -1,15 +1,15 @@
 /** Logs and journals with frames of version 1, version 2, and version 2 with a record index, damaged at every byte. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex } from "../../../../src/base/ids.js";
-import type { Frame } from "../../../../src/base/records/frame.js";
-import { frameBytes } from "../../../../src/base/records/frame-codec.js";
-import type { Doubt } from "../../../../src/core/consensus/types.js";
-import { SEGMENT_HEADER_BYTES, segmentName } from "../../../../src/core/storage/segments/segment.js";
-import { FaultyFiles } from "../../../support/faulty-files.js";
-import { makerOf } from "../../../support/frames.js";
-import { entriesOf, JOURNAL_FOLDER, JournalDisk } from "../../../support/journal-disk.js";
-import { openTestLog, type TestLog } from "../../../support/storage-log.js";
+import { logIndex } from "../../../../src/base/ids.ts";
+import type { Frame } from "../../../../src/base/records/frame.ts";
+import { frameBytes } from "../../../../src/base/records/frame-codec.ts";
+import type { Doubt } from "../../../../src/core/consensus/types.ts";
+import { SEGMENT_HEADER_BYTES, segmentName } from "../../../../src/core/storage/segments/segment.ts";
+import { FaultyFiles } from "../../../support/faulty-files.ts";
+import { makerOf } from "../../../support/frames.ts";
+import { entriesOf, JOURNAL_FOLDER, JournalDisk } from "../../../support/journal-disk.ts";
+import { openTestLog, type TestLog } from "../../../support/storage-log.ts";
 
 const { frame, frames } = makerOf("mixed");
 const SEGMENT = `/data/log/${segmentName(logIndex(1))}`;

@@ -4,14 +4,14 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset, term } from "../../../../src/base/ids.js";
-import { headerBytesOf } from "../../../../src/base/records/frame-codec.js";
-import { LogEnds } from "../../../../src/core/storage/segments/log-ends.js";
-import { SEGMENT_HEADER_BYTES, segmentName } from "../../../../src/core/storage/segments/segment.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { FaultyFiles } from "../../../support/faulty-files.js";
-import { frames } from "../../../support/frames.js";
-import { JournalDisk, logFolderOf, recordOf, turnsUntil } from "../../../support/journal-disk.js";
+import { logIndex, offset, term } from "../../../../src/base/ids.ts";
+import { headerBytesOf } from "../../../../src/base/records/frame-codec.ts";
+import { LogEnds } from "../../../../src/core/storage/segments/log-ends.ts";
+import { SEGMENT_HEADER_BYTES, segmentName } from "../../../../src/core/storage/segments/segment.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { FaultyFiles } from "../../../support/faulty-files.ts";
+import { frames } from "../../../support/frames.ts";
+import { JournalDisk, logFolderOf, recordOf, turnsUntil } from "../../../support/journal-disk.ts";
 
 const BODY_BYTES = 100;
 const LAST = 9;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset, term } from "../../../../src/base/ids.js";
-import { FAILED_NAME, UNSURE_NAME } from "../../../../src/core/storage/segments/checkpoint.js";
-import { type Fault, FaultyFiles, type Operation } from "../../../support/faulty-files.js";
-import { frames } from "../../../support/frames.js";
-import { createImmediateClock } from "../../../support/immediate-clock.js";
-import { openTestLog } from "../../../support/storage-log.js";
+import { logIndex, offset, term } from "../../../../src/base/ids.ts";
+import { FAILED_NAME, UNSURE_NAME } from "../../../../src/core/storage/segments/checkpoint.ts";
+import { type Fault, FaultyFiles, type Operation } from "../../../support/faulty-files.ts";
+import { frames } from "../../../support/frames.ts";
+import { createImmediateClock } from "../../../support/immediate-clock.ts";
+import { openTestLog } from "../../../support/storage-log.ts";
 
 const onSegments =
   (operation: Operation, fault: Fault) =>

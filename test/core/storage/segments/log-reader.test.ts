@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset, term } from "../../../../src/base/ids.js";
-import { KIB, MIB } from "../../../../src/base/limits.js";
-import { FaultyFiles } from "../../../support/faulty-files.js";
-import { frame, frames } from "../../../support/frames.js";
-import { openTestLog } from "../../../support/storage-log.js";
+import { logIndex, offset, term } from "../../../../src/base/ids.ts";
+import { KIB, MIB } from "../../../../src/base/limits.ts";
+import { FaultyFiles } from "../../../support/faulty-files.ts";
+import { frame, frames } from "../../../support/frames.ts";
+import { openTestLog } from "../../../support/storage-log.ts";
 
 for (const bodyBytes of [KIB, 20 * KIB, 256 * KIB, 512 * KIB]) {
   test(`reading a log with bodies of ${bodyBytes} bytes fetches each byte about once, with one call for each read`, async (context) => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { OffsetIndex, type Place } from "../../../../src/core/storage/segments/offset-index.js";
-import * as fc from "../../../support/fast-check.js";
+import { OffsetIndex, type Place } from "../../../../src/core/storage/segments/offset-index.ts";
+import * as fc from "../../../support/fast-check.ts";
 
 const entries = fc.array(
   fc.record({ records: fc.nat(3), bytes: fc.integer({ min: 1, max: 50 }), timestampMs: fc.nat(100) }),

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex } from "../../../../src/base/ids.js";
-import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import type { Frame } from "../../../../src/base/records/frame.js";
-import { headerBytesOf } from "../../../../src/base/records/frame-codec.js";
-import { type Log, memoryForReads } from "../../../../src/core/storage/log.js";
-import { SEGMENT_HEADER_BYTES } from "../../../../src/core/storage/segments/segment.js";
-import { FaultyFiles } from "../../../support/faulty-files.js";
-import { frame } from "../../../support/frames.js";
-import { openTestLog } from "../../../support/storage-log.js";
+import { logIndex } from "../../../../src/base/ids.ts";
+import { EntryKind } from "../../../../src/base/records/entry-kind.ts";
+import type { Frame } from "../../../../src/base/records/frame.ts";
+import { headerBytesOf } from "../../../../src/base/records/frame-codec.ts";
+import { type Log, memoryForReads } from "../../../../src/core/storage/log.ts";
+import { SEGMENT_HEADER_BYTES } from "../../../../src/core/storage/segments/segment.ts";
+import { FaultyFiles } from "../../../support/faulty-files.ts";
+import { frame } from "../../../support/frames.ts";
+import { openTestLog } from "../../../support/storage-log.ts";
 
 /** Body sizes around those of the reads of an outline. */
 const SIZES = [0, 1, 3_900, 4_096, 20_000, 130_000, 300_000, 7, 7, 7];

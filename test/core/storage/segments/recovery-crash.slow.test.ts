@@ -4,15 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset, term } from "../../../../src/base/ids.js";
-import type { Frame } from "../../../../src/base/records/frame.js";
-import type { Doubt } from "../../../../src/core/consensus/types.js";
-import { NOTE_DELAY_MS } from "../../../../src/core/storage/note-file.js";
-import type { SegmentedLog } from "../../../../src/core/storage/segments/segmented-log.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import * as fc from "../../../support/fast-check.js";
-import { makerOf } from "../../../support/frames.js";
-import { entriesOf, JournalDisk } from "../../../support/journal-disk.js";
+import { logIndex, offset, term } from "../../../../src/base/ids.ts";
+import type { Frame } from "../../../../src/base/records/frame.ts";
+import type { Doubt } from "../../../../src/core/consensus/types.ts";
+import { NOTE_DELAY_MS } from "../../../../src/core/storage/note-file.ts";
+import type { SegmentedLog } from "../../../../src/core/storage/segments/segmented-log.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import * as fc from "../../../support/fast-check.ts";
+import { makerOf } from "../../../support/frames.ts";
+import { entriesOf, JournalDisk } from "../../../support/journal-disk.ts";
 
 const { frame } = makerOf("mixed");
 

@@ -4,18 +4,18 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset, term } from "../../../../src/base/ids.js";
-import { frameBytes } from "../../../../src/base/records/frame-codec.js";
+import { logIndex, offset, term } from "../../../../src/base/ids.ts";
+import { frameBytes } from "../../../../src/base/records/frame-codec.ts";
 import {
   CHECKPOINT_NAME,
   decodeCheckpoint,
   encodeCheckpoint,
-} from "../../../../src/core/storage/segments/checkpoint.js";
-import { SEGMENT_HEADER_BYTES, segmentName } from "../../../../src/core/storage/segments/segment.js";
-import * as fc from "../../../support/fast-check.js";
-import { FaultyFiles } from "../../../support/faulty-files.js";
-import { type FrameVersions, frames } from "../../../support/frames.js";
-import { openTestLog, type TestLog } from "../../../support/storage-log.js";
+} from "../../../../src/core/storage/segments/checkpoint.ts";
+import { SEGMENT_HEADER_BYTES, segmentName } from "../../../../src/core/storage/segments/segment.ts";
+import * as fc from "../../../support/fast-check.ts";
+import { FaultyFiles } from "../../../support/faulty-files.ts";
+import { type FrameVersions, frames } from "../../../support/frames.ts";
+import { openTestLog, type TestLog } from "../../../support/storage-log.ts";
 
 const FOLDER = "/data/log";
 const path = (first: number): string => `${FOLDER}/${segmentName(logIndex(first))}`;

@@ -1,13 +1,13 @@
 /** Damage is not absence, for whole files: the loss of a segment with acknowledged entries is always noticed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex } from "../../../../src/base/ids.js";
-import { CHECKPOINT_NAME, decodeCheckpoint } from "../../../../src/core/storage/segments/checkpoint.js";
-import * as fc from "../../../support/fast-check.js";
-import { FaultyFiles } from "../../../support/faulty-files.js";
-import { frames } from "../../../support/frames.js";
-import { turnsUntil } from "../../../support/journal-disk.js";
-import { openTestLog, type TestLog } from "../../../support/storage-log.js";
+import { logIndex } from "../../../../src/base/ids.ts";
+import { CHECKPOINT_NAME, decodeCheckpoint } from "../../../../src/core/storage/segments/checkpoint.ts";
+import * as fc from "../../../support/fast-check.ts";
+import { FaultyFiles } from "../../../support/faulty-files.ts";
+import { frames } from "../../../support/frames.ts";
+import { turnsUntil } from "../../../support/journal-disk.ts";
+import { openTestLog, type TestLog } from "../../../support/storage-log.ts";
 
 const FOLDER = "/data/log";
 const settings = { segmentBytes: 700 };

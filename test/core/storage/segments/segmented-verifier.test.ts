@@ -1,15 +1,15 @@
 /** The verification of an open log: it finds all damage, repairs it in place, and never stops the log for it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { logIndex, offset, term } from "../../../../src/base/ids.js";
-import type { Frame } from "../../../../src/base/records/frame.js";
-import { frameBytes } from "../../../../src/base/records/frame-codec.js";
-import type { Damage, NoCopy, VerifierHost } from "../../../../src/core/storage/log-verifier.js";
-import { indexName, SEGMENT_HEADER_BYTES, segmentName } from "../../../../src/core/storage/segments/segment.js";
-import { FaultyFiles } from "../../../support/faulty-files.js";
-import { frames } from "../../../support/frames.js";
-import { openTestLog, type TestLog } from "../../../support/storage-log.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { logIndex, offset, term } from "../../../../src/base/ids.ts";
+import type { Frame } from "../../../../src/base/records/frame.ts";
+import { frameBytes } from "../../../../src/base/records/frame-codec.ts";
+import type { Damage, NoCopy, VerifierHost } from "../../../../src/core/storage/log-verifier.ts";
+import { indexName, SEGMENT_HEADER_BYTES, segmentName } from "../../../../src/core/storage/segments/segment.ts";
+import { FaultyFiles } from "../../../support/faulty-files.ts";
+import { frames } from "../../../support/frames.ts";
+import { openTestLog, type TestLog } from "../../../support/storage-log.ts";
 
 const FOLDER = "/data/log";
 const BLOCK_BYTES = 4_096;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset, term } from "../../../../src/base/ids.js";
-import { FRAME_MAGIC } from "../../../../src/base/records/frame-codec.js";
-import { FaultyFiles } from "../../../support/faulty-files.js";
-import { frames } from "../../../support/frames.js";
-import { openTestLog } from "../../../support/storage-log.js";
+import { logIndex, offset, term } from "../../../../src/base/ids.ts";
+import { FRAME_MAGIC } from "../../../../src/base/records/frame-codec.ts";
+import { FaultyFiles } from "../../../support/faulty-files.ts";
+import { frames } from "../../../support/frames.ts";
+import { openTestLog } from "../../../support/storage-log.ts";
 
 test("truncated entries are removed from the file before anything newer is on disk, so that old bytes are never taken for damage", async () => {
   const files = new FaultyFiles();

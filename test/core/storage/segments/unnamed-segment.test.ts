@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CHECKPOINT_NAME } from "../../../../src/core/storage/segments/checkpoint.js";
-import { frames } from "../../../support/frames.js";
-import { entriesOf, JournalDisk, logFolderOf, turnsUntil } from "../../../support/journal-disk.js";
+import { CHECKPOINT_NAME } from "../../../../src/core/storage/segments/checkpoint.ts";
+import { frames } from "../../../support/frames.ts";
+import { entriesOf, JournalDisk, logFolderOf, turnsUntil } from "../../../support/journal-disk.ts";
 
 const LAST = 3;
 const TURNS = 200;

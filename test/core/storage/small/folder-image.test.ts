@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changedPages, decodeImage, encodeImage } from "../../../../src/core/storage/small/folder-image.js";
+import { changedPages, decodeImage, encodeImage } from "../../../../src/core/storage/small/folder-image.ts";
 
 const imageOf = (segmentBytes: number): Buffer =>
   encodeImage([

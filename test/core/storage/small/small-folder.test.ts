@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB } from "../../../../src/base/limits.js";
-import { writeFile } from "../../../../src/core/storage/files.js";
-import { SharedFolder } from "../../../../src/core/storage/shared-folder.js";
-import { SmallLogs } from "../../../../src/core/storage/small/small-logs.js";
-import { FaultyFiles } from "../../../support/faulty-files.js";
-import { MemoryStore } from "../../../support/memory-store.js";
+import { KIB } from "../../../../src/base/limits.ts";
+import { writeFile } from "../../../../src/core/storage/files.ts";
+import { SharedFolder } from "../../../../src/core/storage/shared-folder.ts";
+import { SmallLogs } from "../../../../src/core/storage/small/small-logs.ts";
+import { FaultyFiles } from "../../../support/faulty-files.ts";
+import { MemoryStore } from "../../../support/memory-store.ts";
 
 const LOGS = "/data/logs";
 const PATH = `${LOGS}/1-1`;

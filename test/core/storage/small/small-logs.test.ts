@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, term } from "../../../../src/base/ids.js";
-import { KIB, MIB } from "../../../../src/base/limits.js";
-import { noOpMetrics } from "../../../../src/base/ports.js";
-import type { Log, LogSettings } from "../../../../src/core/storage/log.js";
-import { logKeyOf } from "../../../../src/core/storage/replica-store.js";
-import { SegmentedLogs } from "../../../../src/core/storage/segmented-logs.js";
-import type { FakeClock } from "../../../support/fake-clock.js";
-import { frames } from "../../../support/frames.js";
-import { entriesOf, JOURNAL_FOLDER, JournalDisk, recordOf, turnsUntil } from "../../../support/journal-disk.js";
-import { wallTime } from "../../../support/wall-time.js";
+import { logIndex, term } from "../../../../src/base/ids.ts";
+import { KIB, MIB } from "../../../../src/base/limits.ts";
+import { noOpMetrics } from "../../../../src/base/ports.ts";
+import type { Log, LogSettings } from "../../../../src/core/storage/log.ts";
+import { logKeyOf } from "../../../../src/core/storage/replica-store.ts";
+import { SegmentedLogs } from "../../../../src/core/storage/segmented-logs.ts";
+import type { FakeClock } from "../../../support/fake-clock.ts";
+import { frames } from "../../../support/frames.ts";
+import { entriesOf, JOURNAL_FOLDER, JournalDisk, recordOf, turnsUntil } from "../../../support/journal-disk.ts";
+import { wallTime } from "../../../support/wall-time.ts";
 
 const SETTINGS: LogSettings = { segmentBytes: MIB, segmentAgeMs: 0, flush: "batch", flushIntervalMs: 60_000 };
 const RECORD = recordOf(1);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB, MIB } from "../../../../src/base/limits.js";
-import { SmallRoom } from "../../../../src/core/storage/small/small-room.js";
+import { KIB, MIB } from "../../../../src/base/limits.ts";
+import { SmallRoom } from "../../../../src/core/storage/small/small-room.ts";
 
 test("the limit of a small log falls as all small logs approach 64 MiB", () => {
   const room = new SmallRoom(32 * KIB);

@@ -1,7 +1,7 @@
 /** ACLs, and the decisions that follow from them for a user who logs in. */
-import { role, type Step } from "../step.js";
-import { type Drawer, GROUP, TIMEOUT_MS, TOPIC } from "./drawer.js";
-import { TRANSACTIONAL_ID } from "./transactions.js";
+import { role, type Step } from "../step.ts";
+import { type Drawer, GROUP, TIMEOUT_MS, TOPIC } from "./drawer.ts";
+import { TRANSACTIONAL_ID } from "./transactions.ts";
 
 /** The numbers of the protocol. */
 const Resource = { any: 1, topic: 2, group: 3, cluster: 4, transactionalId: 5 };

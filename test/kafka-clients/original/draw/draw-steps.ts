@@ -1,13 +1,13 @@
-import type { Dice } from "../../../support/finder/dice.js";
-import type { Step, VersionOf } from "../step.js";
-import { accessSteps } from "./access.js";
-import { Drawer } from "./drawer.js";
-import { classicGroupSteps, consumerGroupSteps } from "./groups.js";
-import { laterSteps } from "./later.js";
-import { recordSteps } from "./records.js";
-import { shareSteps } from "./shares.js";
-import { topicSteps } from "./topics.js";
-import { transactionSteps } from "./transactions.js";
+import type { Dice } from "../../../support/finder/dice.ts";
+import type { Step, VersionOf } from "../step.ts";
+import { accessSteps } from "./access.ts";
+import { Drawer } from "./drawer.ts";
+import { classicGroupSteps, consumerGroupSteps } from "./groups.ts";
+import { laterSteps } from "./later.ts";
+import { recordSteps } from "./records.ts";
+import { shareSteps } from "./shares.ts";
+import { topicSteps } from "./topics.ts";
+import { transactionSteps } from "./transactions.ts";
 
 const STYLES = [
   topicSteps,

@@ -1,5 +1,5 @@
-import type { Dice } from "../../../support/finder/dice.js";
-import { type BatchPlan, OWN_LENGTH, type Step, type Target, type VersionOf } from "../step.js";
+import type { Dice } from "../../../support/finder/dice.ts";
+import { type BatchPlan, OWN_LENGTH, type Step, type Target, type VersionOf } from "../step.ts";
 
 /** The topic of most steps. It has two partitions. */
 export const TOPIC = "§t";

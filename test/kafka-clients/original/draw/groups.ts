@@ -2,9 +2,9 @@
  * Both protocols of consumer groups, with their offsets. A group has at most two members, because a broker is free to
  * choose a new leader among more.
  */
-import { encodeSubscription } from "../../../protocols/kafka/listener/consumer-protocol.js";
-import { role, type Step } from "../step.js";
-import { type Drawer, type Draws, GROUP, MISSING, nameOfLength, TOPIC } from "./drawer.js";
+import { encodeSubscription } from "../../../protocols/kafka/listener/consumer-protocol.ts";
+import { role, type Step } from "../step.ts";
+import { type Drawer, type Draws, GROUP, MISSING, nameOfLength, TOPIC } from "./drawer.ts";
 
 const SESSION_MS = 600_000;
 

@@ -1,10 +1,10 @@
 /** What happens without a request: retention, compaction, and the timeouts of sessions, transactions and locks. */
-import { role, type Step } from "../step.js";
-import { type Drawer, GROUP, TOPIC } from "./drawer.js";
-import { joinGroup, syncGroup } from "./groups.js";
-import { recordPlans } from "./records.js";
-import { configureShares, joinShareGroup, shareFetch } from "./shares.js";
-import { describeTransaction, transactor } from "./transactions.js";
+import { role, type Step } from "../step.ts";
+import { type Drawer, GROUP, TOPIC } from "./drawer.ts";
+import { joinGroup, syncGroup } from "./groups.ts";
+import { recordPlans } from "./records.ts";
+import { configureShares, joinShareGroup, shareFetch } from "./shares.ts";
+import { describeTransaction, transactor } from "./transactions.ts";
 
 const NEVER = 1_000_000;
 

@@ -1,7 +1,7 @@
 /** Producing, fetching and the lookups of offsets, with idempotent producers. */
-import { ALL_PACKINGS } from "../../../support/kafka-records.js";
-import { type BatchPlan, type Bytes, type RecordPlan, type Role, role, type Step } from "../step.js";
-import { type Drawer, MISSING, TIMEOUT_MS, TOPIC } from "./drawer.js";
+import { ALL_PACKINGS } from "../../../support/kafka-records.ts";
+import { type BatchPlan, type Bytes, type RecordPlan, type Role, role, type Step } from "../step.ts";
+import { type Drawer, MISSING, TIMEOUT_MS, TOPIC } from "./drawer.ts";
 
 const KAFKA_DEFAULT_BYTES = 1_048_588;
 const DAY_MS = 86_400_000;

@@ -1,7 +1,7 @@
 /** Share groups: two members take, accept, release and reject the records of one partition. */
-import { role, type Step } from "../step.js";
-import { type Drawer, GROUP, TOPIC, UNKNOWN_ID } from "./drawer.js";
-import { recordPlans } from "./records.js";
+import { role, type Step } from "../step.ts";
+import { type Drawer, GROUP, TOPIC, UNKNOWN_ID } from "./drawer.ts";
+import { recordPlans } from "./records.ts";
 
 const Acknowledgement = { gap: 0, accept: 1, release: 2, reject: 3 };
 const topicId = role(`${TOPIC}.id`, UNKNOWN_ID);

@@ -1,7 +1,7 @@
 /** Topics, their configurations, and the questions about the cluster. */
-import { ZERO_UUID } from "../../../../src/protocols/kafka/protocol/empty-values.js";
-import { role, type Step } from "../step.js";
-import { type Drawer, GROUP, MISSING, nameOfLength, TIMEOUT_MS, TOPIC, UNKNOWN_ID } from "./drawer.js";
+import { ZERO_UUID } from "../../../../src/protocols/kafka/protocol/empty-values.ts";
+import { role, type Step } from "../step.ts";
+import { type Drawer, GROUP, MISSING, nameOfLength, TIMEOUT_MS, TOPIC, UNKNOWN_ID } from "./drawer.ts";
 
 const ODD_NAMES = ["", ".", "..", "§ x", "§ü", "§/x", "§.x", "§_x", "__§", "§T", "-§", "$§"];
 const NUMBERS = [

@@ -1,7 +1,7 @@
 /** Transactions of two instances with the same id, in the protocol before or since Kafka 4. */
-import { role, type Step } from "../step.js";
-import { type Drawer, GROUP, MISSING, TOPIC } from "./drawer.js";
-import { recordPlans } from "./records.js";
+import { role, type Step } from "../step.ts";
+import { type Drawer, GROUP, MISSING, TOPIC } from "./drawer.ts";
+import { recordPlans } from "./records.ts";
 
 export const TRANSACTIONAL_ID = "§x";
 const TRANSACTIONAL = 16;

@@ -1,7 +1,7 @@
 /** The pages in docs/build. */
-import { until } from "../../../support/until.js";
-import { openBroker, withClient, write } from "../machines.js";
-import { check, checkSoon, type Guide, given, interrupt, run, start, watch } from "../steps.js";
+import { until } from "../../../support/until.ts";
+import { openBroker, withClient, write } from "../machines.ts";
+import { check, checkSoon, type Guide, given, interrupt, run, start, watch } from "../steps.ts";
 
 export const http: Guide = {
   page: "docs/build/http.md",

@@ -1,8 +1,8 @@
 /** The pages that copy a cluster's data or definitions elsewhere. */
 import { S3mini } from "s3mini";
-import { S3Server } from "../../../support/s3-server.js";
-import { DEV_IS_READY, launch, openBroker, PASSWORD, SERVING, secureBroker, UNTIL_COMPLETE } from "../machines.js";
-import { check, checkSoon, type Guide, given, interrupt, run, type Step, save, start, watch } from "../steps.js";
+import { S3Server } from "../../../support/s3-server.ts";
+import { DEV_IS_READY, launch, openBroker, PASSWORD, SERVING, secureBroker, UNTIL_COMPLETE } from "../machines.ts";
+import { check, checkSoon, type Guide, given, interrupt, run, type Step, save, start, watch } from "../steps.ts";
 
 const AMAZON = "https://s3.eu-west-1.amazonaws.com";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { FIRST, SECOND, secureCluster, startServices, stopServices, THIRD, UNTIL_COMPLETE } from "../machines.js";
-import type { Reader } from "../reader.js";
-import { check, checkSoon, type Guide, given, run, type Step } from "../steps.js";
+import { FIRST, SECOND, secureCluster, startServices, stopServices, THIRD, UNTIL_COMPLETE } from "../machines.ts";
+import type { Reader } from "../reader.ts";
+import { check, checkSoon, type Guide, given, run, type Step } from "../steps.ts";
 
 const EXAMPLE_FOLDER = { "/var/lib/quire/lost-records/7-21-5": "$lost" };
 const READ_ORDERS = "quire consume orders --to-end 2>&-";

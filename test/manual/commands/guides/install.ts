@@ -1,6 +1,6 @@
 /** The pages that install and upgrade a cluster. */
 import { cpSync } from "node:fs";
-import { releasedVersion } from "../../../support/released-version.js";
+import { releasedVersion } from "../../../support/released-version.ts";
 import {
   FIRST,
   fitSettings,
@@ -10,8 +10,8 @@ import {
   startServices,
   stopServices,
   UNTIL_COMPLETE,
-} from "../machines.js";
-import { check, type Guide, given, interrupt, run, type Step } from "../steps.js";
+} from "../machines.ts";
+import { check, type Guide, given, interrupt, run, type Step } from "../steps.ts";
 
 /** The group `quire` exists only after `useradd`. */
 const WITHOUT_GROUP = { "-g quire ": "" };

@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { bytes } from "../../../../src/client/index.js";
-import { framed } from "../../../tools/registry/mock-registry.js";
-import { DEV_IS_READY, FIRST, launch, PASSWORD, SERVING, secureBroker, withClient } from "../machines.js";
-import { check, type Guide, given, interrupt, run, save, start, watch } from "../steps.js";
+import { bytes } from "../../../../src/client/index.ts";
+import { framed } from "../../../tools/registry/mock-registry.ts";
+import { DEV_IS_READY, FIRST, launch, PASSWORD, SERVING, secureBroker, withClient } from "../machines.ts";
+import { check, type Guide, given, interrupt, run, save, start, watch } from "../steps.ts";
 
 const ORDER = { type: "record", name: "Order", fields: [{ name: "amount", type: "int" }] };
 const OTHER_SETTINGS = "--kafka-listen 127.0.0.1:9092 --auth-mode optional --auth-allow-plaintext true";

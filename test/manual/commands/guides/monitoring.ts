@@ -1,7 +1,7 @@
 /** The pages that watch and measure a running cluster. */
-import { idOfDead, leaveUndecided, QUICK_CHECKS } from "../half-messages.js";
-import { devCluster, launch, openBroker } from "../machines.js";
-import { check, checkSoon, type Guide, given, interrupt, run, start } from "../steps.js";
+import { idOfDead, leaveUndecided, QUICK_CHECKS } from "../half-messages.ts";
+import { devCluster, launch, openBroker } from "../machines.ts";
+import { check, checkSoon, type Guide, given, interrupt, run, start } from "../steps.ts";
 
 const prometheus = (path: string, filter: string): string =>
   `curl -fsS 'http://localhost:9090/api/v1/${path}' | jq -c '${filter}'`;

@@ -1,6 +1,6 @@
 import { pbkdf2Sync } from "node:crypto";
-import { DEV_IS_READY, FIRST, launch, PASSWORD, secureBroker, write } from "../machines.js";
-import { check, checkSoon, type Guide, given, interrupt, run, start, watch } from "../steps.js";
+import { DEV_IS_READY, FIRST, launch, PASSWORD, secureBroker, write } from "../machines.ts";
+import { check, checkSoon, type Guide, given, interrupt, run, start, watch } from "../steps.ts";
 
 const SALT = Buffer.alloc(12, 7);
 /** The password `abc`, as `mosquitto_passwd` stores it. */

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { DEV_IS_READY, FIRST, PASSWORD, secureBroker, write } from "../machines.js";
-import type { Reader } from "../reader.js";
-import { check, type Guide, given, interrupt, run, start, watch } from "../steps.js";
+import { DEV_IS_READY, FIRST, PASSWORD, secureBroker, write } from "../machines.ts";
+import type { Reader } from "../reader.ts";
+import { check, type Guide, given, interrupt, run, start, watch } from "../steps.ts";
 
 const SALT = Buffer.from("salt");
 const HASH = Buffer.concat([SALT, createHash("sha256").update(SALT).update(PASSWORD).digest()]).toString("base64");

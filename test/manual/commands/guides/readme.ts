@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
-import { ADDRESSES, DEV_IS_READY, HOSTS } from "../machines.js";
-import { check, type Guide, given, interrupt, run, start } from "../steps.js";
+import { ADDRESSES, DEV_IS_READY, HOSTS } from "../machines.ts";
+import { check, type Guide, given, interrupt, run, start } from "../steps.ts";
 
 const NOT_COPIED = [".git", ".quire", "node_modules", "dist/released-*"]
   .map((path) => `--exclude='./${path}'`)

@@ -1,6 +1,6 @@
-import { idOfDead, leaveUndecided, QUICK_CHECKS } from "../half-messages.js";
-import { DEV_IS_READY, FIRST, secureBroker } from "../machines.js";
-import { check, checkSoon, type Guide, given, interrupt, run, start } from "../steps.js";
+import { idOfDead, leaveUndecided, QUICK_CHECKS } from "../half-messages.ts";
+import { DEV_IS_READY, FIRST, secureBroker } from "../machines.ts";
+import { check, checkSoon, type Guide, given, interrupt, run, start } from "../steps.ts";
 
 export const rocketmq: Guide = {
   page: "docs/move-in/rocketmq.md",

@@ -1,6 +1,6 @@
 /** The pages that grow a cluster or a topic. */
-import { devCluster, openBroker, SERVING } from "../machines.js";
-import { check, checkSoon, type Guide, given, run, save, start } from "../steps.js";
+import { devCluster, openBroker, SERVING } from "../machines.ts";
+import { check, checkSoon, type Guide, given, run, save, start } from "../steps.ts";
 
 /** Returns a script that applies a filter of jq to the partitions of `orders`. */
 const partitions = (filter: string): string =>

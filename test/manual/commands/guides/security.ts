@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { appendFileSync, readFileSync } from "node:fs";
-import { FIRST, PASSWORD, quireWith, secureBroker, startServices, stopServices, UNTIL_COMPLETE } from "../machines.js";
-import { check, type Guide, given, run, save } from "../steps.js";
+import { FIRST, PASSWORD, quireWith, secureBroker, startServices, stopServices, UNTIL_COMPLETE } from "../machines.ts";
+import { check, type Guide, given, run, save } from "../steps.ts";
 
 const withToken = quireWith("QUIRE_TOKEN=$token");
 const withPassword = (password: string): string => quireWith(`QUIRE_USER=billing QUIRE_PASSWORD='${password}'`);

@@ -1,13 +1,13 @@
 // The tests of this folder share a process. Its young generation must not grow before those that measure memory.
-import "../../../fuzz/memory.js";
+import "../../../fuzz/memory.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PROTOCOL_HEADER } from "../../../../src/protocols/amqp/listener/codec/frames.js";
-import { drawFrom, mutate } from "../../../fuzz/mutator.js";
-import { seeds } from "../../../fuzz/seeds.js";
-import { ListenerScene } from "../listener/connection/listener-scene.js";
-import { methodFrame } from "../support/raw-client.js";
-import { amqpMethods, amqpPublishes } from "./amqp-targets.js";
+import { PROTOCOL_HEADER } from "../../../../src/protocols/amqp/listener/codec/frames.ts";
+import { drawFrom, mutate } from "../../../fuzz/mutator.ts";
+import { seeds } from "../../../fuzz/seeds.ts";
+import { ListenerScene } from "../listener/connection/listener-scene.ts";
+import { methodFrame } from "../support/raw-client.ts";
+import { amqpMethods, amqpPublishes } from "./amqp-targets.ts";
 
 const CONNECTIONS_PER_SEED = 25;
 

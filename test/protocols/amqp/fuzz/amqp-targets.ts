@@ -1,23 +1,23 @@
 /** The parsers of AMQP. */
 
-import { ByteQueue } from "../../../../src/base/algorithms/byte-queue.js";
-import { QuireError } from "../../../../src/base/errors.js";
-import { readBodySize, readProperties } from "../../../../src/protocols/amqp/listener/codec/content-header.js";
-import { FrameReader } from "../../../../src/protocols/amqp/listener/codec/frame-reader.js";
-import { FrameType } from "../../../../src/protocols/amqp/listener/codec/frames.js";
-import { readMethod } from "../../../../src/protocols/amqp/listener/codec/method-codec.js";
-import { METHODS, type MethodKind } from "../../../../src/protocols/amqp/listener/codec/methods.js";
-import { AmqpException } from "../../../../src/protocols/amqp/listener/reply-codes.js";
-import type { FieldTable } from "../../../../src/protocols/amqp/model/field-table.js";
-import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.js";
-import { encodeTable, readTable } from "../../../../src/protocols/amqp/model/table-codec.js";
-import { packMessage } from "../../../../src/protocols/amqp/service/temporary/queue/packed-message.js";
+import { ByteQueue } from "../../../../src/base/algorithms/byte-queue.ts";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { readBodySize, readProperties } from "../../../../src/protocols/amqp/listener/codec/content-header.ts";
+import { FrameReader } from "../../../../src/protocols/amqp/listener/codec/frame-reader.ts";
+import { FrameType } from "../../../../src/protocols/amqp/listener/codec/frames.ts";
+import { readMethod } from "../../../../src/protocols/amqp/listener/codec/method-codec.ts";
+import { METHODS, type MethodKind } from "../../../../src/protocols/amqp/listener/codec/methods.ts";
+import { AmqpException } from "../../../../src/protocols/amqp/listener/reply-codes.ts";
+import type { FieldTable } from "../../../../src/protocols/amqp/model/field-table.ts";
+import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.ts";
+import { encodeTable, readTable } from "../../../../src/protocols/amqp/model/table-codec.ts";
+import { packMessage } from "../../../../src/protocols/amqp/service/temporary/queue/packed-message.ts";
 import {
   FrameReader as RelayReader,
   writeFrame,
-} from "../../../../src/protocols/amqp/service/temporary/relay/frames.js";
-import type { Target } from "../../../fuzz/target.js";
-import { encoded, methodFrame, methodOf } from "../support/raw-client.js";
+} from "../../../../src/protocols/amqp/service/temporary/relay/frames.ts";
+import type { Target } from "../../../fuzz/target.ts";
+import { encoded, methodFrame, methodOf } from "../support/raw-client.ts";
 
 const FLAT: FieldTable = [
   ...(["b", "B", "s", "u", "I", "i", "f", "d"] as const).map((type) => [type, { type, value: 1 }] as const),

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { connect } from "amqplib";
-import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
-import { until } from "../../../support/until.js";
-import { sharedCluster, uniqueName } from "../support/amqp-cluster.js";
+import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.ts";
+import { until } from "../../../support/until.ts";
+import { sharedCluster, uniqueName } from "../support/amqp-cluster.ts";
 
 const cluster = sharedCluster();
 

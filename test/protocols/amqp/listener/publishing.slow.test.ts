@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import type { Channel, ConsumeMessage, GetMessage, Options } from "amqplib";
-import { connect as connectQuire, text } from "../../../../src/client/index.js";
-import { sharedCluster, uniqueName } from "../support/amqp-cluster.js";
+import { connect as connectQuire, text } from "../../../../src/client/index.ts";
+import { sharedCluster, uniqueName } from "../support/amqp-cluster.ts";
 
 const cluster = sharedCluster();
 const body = (content: string): Buffer => Buffer.from(content);

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfirmChannel, GetMessage, Message, Options } from "amqplib";
 import kafkajs from "kafkajs";
-import { until } from "../../../support/until.js";
-import { sharedCluster, uniqueName } from "../support/amqp-cluster.js";
+import { until } from "../../../support/until.ts";
+import { sharedCluster, uniqueName } from "../support/amqp-cluster.ts";
 
 const cluster = sharedCluster({ kafka: true });
 

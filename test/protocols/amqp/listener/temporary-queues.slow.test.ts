@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import type { Channel, ConsumeMessage } from "amqplib";
-import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
-import { until } from "../../../support/until.js";
-import { sharedCluster, uniqueName } from "../support/amqp-cluster.js";
+import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.ts";
+import { until } from "../../../support/until.ts";
+import { sharedCluster, uniqueName } from "../support/amqp-cluster.ts";
 
 const cluster = sharedCluster();
 const REPLY_TO = "amq.rabbitmq.reply-to";

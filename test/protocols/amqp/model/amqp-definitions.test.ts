@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { definitionsParts } from "../../../../src/protocols/amqp/client/definitions-parts.js";
-import { countOf, readDefinitions } from "../../../../src/protocols/amqp/model/definitions-file.js";
-import { SHOP } from "../support/amqp-definitions.js";
+import { definitionsParts } from "../../../../src/protocols/amqp/client/definitions-parts.ts";
+import { countOf, readDefinitions } from "../../../../src/protocols/amqp/model/definitions-file.ts";
+import { SHOP } from "../support/amqp-definitions.ts";
 
 test("wrong definitions are refused with the place of the mistake, and without a password", () => {
   const queue = { vhost: "/", name: "q" };

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { devListeners, servedListeners } from "../../../../src/cli/local/dev-listeners.js";
-import { resolve } from "../../../../src/node/settings.js";
-import { amqpConfig } from "../../../../src/protocols/amqp/model/amqp-settings.js";
-import { exposureOf } from "../../../../src/server/config/exposure.js";
-import { machineBrokers } from "../../../../src/server/config/machine-brokers.js";
-import type { Config } from "../../../../src/server/config/settings.js";
+import { devListeners, servedListeners } from "../../../../src/cli/local/dev-listeners.ts";
+import { resolve } from "../../../../src/node/settings.ts";
+import { amqpConfig } from "../../../../src/protocols/amqp/model/amqp-settings.ts";
+import { exposureOf } from "../../../../src/server/config/exposure.ts";
+import { machineBrokers } from "../../../../src/server/config/machine-brokers.ts";
+import type { Config } from "../../../../src/server/config/settings.ts";
 
 const configOf = (content: object): Config => resolve({ file: { name: "quire.yaml", content } }).config;
 

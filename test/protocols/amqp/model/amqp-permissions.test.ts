@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type AccessRule, allows } from "../../../../src/base/access/access.js";
-import { checkRuleNamesAtLevel, isRuleName } from "../../../../src/base/access/rule-names.js";
-import { onQueue, ruleNameOf } from "../../../../src/base/access/scoped-rule-names.js";
-import { features } from "../../../../src/base/feature-level.js";
-import { onExchange } from "../../../../src/protocols/amqp/model/amqp-permissions.js";
-import { aclsOf } from "../../../../src/protocols/kafka/model/acl.js";
+import { type AccessRule, allows } from "../../../../src/base/access/access.ts";
+import { checkRuleNamesAtLevel, isRuleName } from "../../../../src/base/access/rule-names.ts";
+import { onQueue, ruleNameOf } from "../../../../src/base/access/scoped-rule-names.ts";
+import { features } from "../../../../src/base/feature-level.ts";
+import { onExchange } from "../../../../src/protocols/amqp/model/amqp-permissions.ts";
+import { aclsOf } from "../../../../src/protocols/kafka/model/acl.ts";
 
 const rule = (name: string): AccessRule => ({
   principal: "user:ada",

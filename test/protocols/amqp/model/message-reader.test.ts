@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MessageReader } from "../../../../src/protocols/amqp/model/message-reader.js";
-import { type MessageRecord, messageOfRecord } from "../../../../src/protocols/amqp/model/message-record.js";
-import { RecordsEncoder } from "../../../../src/wire/codecs/records-codec.js";
+import { MessageReader } from "../../../../src/protocols/amqp/model/message-reader.ts";
+import { type MessageRecord, messageOfRecord } from "../../../../src/protocols/amqp/model/message-record.ts";
+import { RecordsEncoder } from "../../../../src/wire/codecs/records-codec.ts";
 
 const recordOf = (value: string | undefined, type: string, key?: string): MessageRecord => ({
   key: key === undefined ? undefined : Buffer.from(key),

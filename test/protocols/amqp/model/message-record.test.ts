@@ -1,25 +1,25 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { limits } from "../../../../src/base/limits.js";
-import { DEMOTION_MAX } from "../../../../src/base/queues/fine-priority.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { limits } from "../../../../src/base/limits.ts";
+import { DEMOTION_MAX } from "../../../../src/base/queues/fine-priority.ts";
 import {
   type FieldTable,
   type FieldValue,
   type NumberType,
   textField,
-} from "../../../../src/protocols/amqp/model/field-table.js";
-import { delayMsOf } from "../../../../src/protocols/amqp/model/message-delay.js";
+} from "../../../../src/protocols/amqp/model/field-table.ts";
+import { delayMsOf } from "../../../../src/protocols/amqp/model/message-delay.ts";
 import {
   type MessageRecord,
   messageOfRecord,
   type RecordHeader,
   recordOfMessage,
-} from "../../../../src/protocols/amqp/model/message-record.js";
-import { exactLevelOf, levelOf } from "../../../../src/protocols/amqp/model/priority-level.js";
-import { bytesOf, textOf } from "../../../../src/protocols/amqp/model/short-text.js";
-import { encodeTable, readTable } from "../../../../src/protocols/amqp/model/table-codec.js";
-import * as fc from "../../../support/fast-check.js";
+} from "../../../../src/protocols/amqp/model/message-record.ts";
+import { exactLevelOf, levelOf } from "../../../../src/protocols/amqp/model/priority-level.ts";
+import { bytesOf, textOf } from "../../../../src/protocols/amqp/model/short-text.ts";
+import { encodeTable, readTable } from "../../../../src/protocols/amqp/model/table-codec.ts";
+import * as fc from "../../../support/fast-check.ts";
 
 const SEEDED = { seed: 53, numRuns: 300 };
 const bytes = fc.uint8Array({ maxLength: 12 }).map((array) => Buffer.from(array));

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
-import { INTERNAL_TOPICS } from "../../../../src/base/topics/coordinator-topic.js";
-import type { Quire } from "../../../../src/client/index.js";
-import { brokerConfigs } from "../../../../src/testing/broker-configs.js";
-import { MemoryCluster } from "../../../../src/testing/memory-cluster.js";
+import { INTERNAL_TOPICS } from "../../../../src/base/topics/coordinator-topic.ts";
+import type { Quire } from "../../../../src/client/index.ts";
+import { brokerConfigs } from "../../../../src/testing/broker-configs.ts";
+import { MemoryCluster } from "../../../../src/testing/memory-cluster.ts";
 
 /** The queue `own` and the stream `log` have their own topics, and the queue `pay` has adopted `payroll`. */
 async function given(context: TestContext) {

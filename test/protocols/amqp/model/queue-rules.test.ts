@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkPolicyDefinition } from "../../../../src/protocols/amqp/model/policy-definition.js";
-import { checkQueueSpec, checkSameQueue, queueRulesOf } from "../../../../src/protocols/amqp/model/queue-rules.js";
-import { policySpec, queueSpec } from "../support/specs.js";
+import { checkPolicyDefinition } from "../../../../src/protocols/amqp/model/policy-definition.ts";
+import { checkQueueSpec, checkSameQueue, queueRulesOf } from "../../../../src/protocols/amqp/model/queue-rules.ts";
+import { policySpec, queueSpec } from "../support/specs.ts";
 
 const QUORUM = { "x-queue-type": "quorum" };
 const rulesOf = (json: object, definition = {}) => queueRulesOf(queueSpec("q", json).arguments, { definition });

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { cutOff } from "../../../simulation/scenarios/cut-off.js";
-import { Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import type { RawClient } from "../support/raw-client.js";
-import { connectAmqp } from "./connect-amqp.js";
-import { ScenarioQueue } from "./stored-queue-support.js";
+import { cutOff } from "../../../simulation/scenarios/cut-off.ts";
+import { Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import type { RawClient } from "../support/raw-client.ts";
+import { connectAmqp } from "./connect-amqp.ts";
+import { ScenarioQueue } from "./stored-queue-support.ts";
 
 /** Returns the first method with which the broker answers a close. */
 async function close(client: RawClient, what: "channel" | "connection"): Promise<string> {

@@ -2,16 +2,16 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { finish } from "../../../../src/base/scheduler/sliced.js";
-import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
-import type { StoredQueue } from "../../../../src/protocols/amqp/service/stored/stored-queue.js";
-import { amqpOf } from "../../../../src/protocols/amqp/state/local-amqp.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { hang, numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { at, messageTo, policySpec, queueSpec } from "../support/specs.js";
-import { connectAmqp } from "./connect-amqp.js";
-import { call, ScenarioQueue, valuesOf } from "./stored-queue-support.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { finish } from "../../../../src/base/scheduler/sliced.ts";
+import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.ts";
+import type { StoredQueue } from "../../../../src/protocols/amqp/service/stored/stored-queue.ts";
+import { amqpOf } from "../../../../src/protocols/amqp/state/local-amqp.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { hang, numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { at, messageTo, policySpec, queueSpec } from "../support/specs.ts";
+import { connectAmqp } from "./connect-amqp.ts";
+import { call, ScenarioQueue, valuesOf } from "./stored-queue-support.ts";
 
 const by = { call, connection: undefined };
 const TO_TARGET = { "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "target" };

@@ -2,16 +2,16 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QueueLeaders } from "../../../../src/protocols/amqp/service/stored/queue-leaders.js";
-import { amqpOf } from "../../../../src/protocols/amqp/state/local-amqp.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { cutOff } from "../../../simulation/scenarios/cut-off.js";
-import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import type { RawClient } from "../support/raw-client.js";
-import { at, exchangeSpec, messageTo, toQueue } from "../support/specs.js";
-import { connectAmqp } from "./connect-amqp.js";
-import { call, ScenarioQueue } from "./stored-queue-support.js";
-import { ScenarioConnection } from "./temporary-queue-support.js";
+import { QueueLeaders } from "../../../../src/protocols/amqp/service/stored/queue-leaders.ts";
+import { amqpOf } from "../../../../src/protocols/amqp/state/local-amqp.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { cutOff } from "../../../simulation/scenarios/cut-off.ts";
+import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import type { RawClient } from "../support/raw-client.ts";
+import { at, exchangeSpec, messageTo, toQueue } from "../support/specs.ts";
+import { connectAmqp } from "./connect-amqp.ts";
+import { call, ScenarioQueue } from "./stored-queue-support.ts";
+import { ScenarioConnection } from "./temporary-queue-support.ts";
 
 const by = { call, connection: undefined };
 const MESSAGES = [{ message: messageTo(""), delayMs: 0 }];

@@ -2,16 +2,16 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Permission } from "../../../../src/base/access/access.js";
-import { finish } from "../../../../src/base/scheduler/sliced.js";
-import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
-import type { Topology, TopologyCall } from "../../../../src/protocols/amqp/service/topology-port.js";
-import { amqpOf } from "../../../../src/protocols/amqp/state/local-amqp.js";
-import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { fakeSessionCall } from "../../../support/fake-session-call.js";
-import { at, exchangeSpec, messageTo, policySpec, queueSpec, toExchange, toQueue } from "../support/specs.js";
+import type { Permission } from "../../../../src/base/access/access.ts";
+import { finish } from "../../../../src/base/scheduler/sliced.ts";
+import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.ts";
+import type { Topology, TopologyCall } from "../../../../src/protocols/amqp/service/topology-port.ts";
+import { amqpOf } from "../../../../src/protocols/amqp/state/local-amqp.ts";
+import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { fakeSessionCall } from "../../../support/fake-session-call.ts";
+import { at, exchangeSpec, messageTo, policySpec, queueSpec, toExchange, toQueue } from "../support/specs.ts";
 
 const by: TopologyCall = { call: ownSessionCall(), connection: undefined };
 const ALWAYS = { ifUnused: false, ifEmpty: false };

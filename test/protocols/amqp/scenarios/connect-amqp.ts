@@ -1,7 +1,7 @@
-import { Machine } from "../../../../src/testing/kernel/machine.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import type { Scenario } from "../../../simulation/scenarios/scenario.js";
-import { RawClient } from "../support/raw-client.js";
+import { Machine } from "../../../../src/testing/kernel/machine.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import type { Scenario } from "../../../simulation/scenarios/scenario.ts";
+import { RawClient } from "../support/raw-client.ts";
 
 /** Returns a client whose channel 1 is open. */
 export async function connectAmqp({ world, network }: Scenario, { machine }: SimBroker): Promise<RawClient> {

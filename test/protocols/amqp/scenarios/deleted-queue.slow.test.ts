@@ -1,11 +1,11 @@
 /** Messages whose writes wait while their queue is deleted. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Topology } from "../../../../src/protocols/amqp/service/topology-port.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { at, messageTo, queueSpec } from "../support/specs.js";
-import { call, ScenarioQueue } from "./stored-queue-support.js";
+import type { Topology } from "../../../../src/protocols/amqp/service/topology-port.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { at, messageTo, queueSpec } from "../support/specs.ts";
+import { call, ScenarioQueue } from "./stored-queue-support.ts";
 
 const by = { call, connection: undefined };
 const ALWAYS = { ifUnused: false, ifEmpty: false };

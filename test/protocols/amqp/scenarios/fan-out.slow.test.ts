@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB } from "../../../../src/base/limits.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import type { RawClient } from "../support/raw-client.js";
-import { connectAmqp } from "./connect-amqp.js";
-import { call, ScenarioQueue, valuesOf } from "./stored-queue-support.js";
+import { KIB } from "../../../../src/base/limits.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import type { RawClient } from "../support/raw-client.ts";
+import { connectAmqp } from "./connect-amqp.ts";
+import { call, ScenarioQueue, valuesOf } from "./stored-queue-support.ts";
 
 const QUEUES = 120;
 const MESSAGES = 20;

@@ -1,12 +1,12 @@
 /** Queues and streams whose adopted topic grows. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { growthOutlook } from "../../../../src/console/api/growth-outlook.js";
-import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
-import type { Delivery, Disposition } from "../../../../src/protocols/amqp/service/amqp-queue.js";
-import { DAY_MS, numbers, Scenario, type ScenarioClient, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { keyIn } from "../../../support/grown-topic.js";
-import { call, ScenarioConsumer, ScenarioQueue, valuesOf } from "./stored-queue-support.js";
+import { growthOutlook } from "../../../../src/console/api/growth-outlook.ts";
+import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.ts";
+import type { Delivery, Disposition } from "../../../../src/protocols/amqp/service/amqp-queue.ts";
+import { DAY_MS, numbers, Scenario, type ScenarioClient, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { keyIn } from "../../../support/grown-topic.ts";
+import { call, ScenarioConsumer, ScenarioQueue, valuesOf } from "./stored-queue-support.ts";
 
 const ADOPTED = { "x-quire-topic": "jobs" };
 /** It moves from partition 0 to 1, and then to 3. */

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { LocalQueue } from "../../../../src/core/broker/queues/local-queue.js";
-import { numbers, Scenario } from "../../../simulation/scenarios/scenario.js";
-import { queueSpec } from "../support/specs.js";
-import { call, ScenarioQueue } from "./stored-queue-support.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { LocalQueue } from "../../../../src/core/broker/queues/local-queue.ts";
+import { numbers, Scenario } from "../../../simulation/scenarios/scenario.ts";
+import { queueSpec } from "../support/specs.ts";
+import { call, ScenarioQueue } from "./stored-queue-support.ts";
 
 test("a client-local queue prefers the broker of its declaration as leader, and other queues take turns", () =>
   Scenario.run(async (scenario) => {

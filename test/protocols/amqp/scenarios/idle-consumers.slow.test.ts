@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LocalQueue } from "../../../../src/core/broker/queues/local-queue.js";
-import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
-import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { ScenarioQueue } from "./stored-queue-support.js";
+import { LocalQueue } from "../../../../src/core/broker/queues/local-queue.ts";
+import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.ts";
+import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { ScenarioQueue } from "./stored-queue-support.ts";
 
 test("one of many consumers renews rarely while it is idle, gets a message at once, and then renews often", (t) =>
   Scenario.run(async (scenario) => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { ScenarioQueue } from "./stored-queue-support.js";
+import { Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { ScenarioQueue } from "./stored-queue-support.ts";
 
 test("a single active consumer loses its place if its broker is back from a power cut before the leader misses it", () =>
   Scenario.run(async (scenario) => {

@@ -1,8 +1,8 @@
 import { test } from "node:test";
-import { assertMerged } from "../../../simulation/scenarios/merged-batches.js";
-import { Scenario } from "../../../simulation/scenarios/scenario.js";
-import { RawClient as AmqpClient } from "../support/raw-client.js";
-import { ScenarioQueue } from "./stored-queue-support.js";
+import { assertMerged } from "../../../simulation/scenarios/merged-batches.ts";
+import { Scenario } from "../../../simulation/scenarios/scenario.ts";
+import { RawClient as AmqpClient } from "../support/raw-client.ts";
+import { ScenarioQueue } from "./stored-queue-support.ts";
 
 test("the messages of amqp clients at several brokers share entries", () =>
   Scenario.run(

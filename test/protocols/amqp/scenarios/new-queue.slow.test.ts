@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Scenario } from "../../../simulation/scenarios/scenario.js";
-import { queueSpec } from "../support/specs.js";
-import { call } from "./stored-queue-support.js";
+import { Scenario } from "../../../simulation/scenarios/scenario.ts";
+import { queueSpec } from "../support/specs.ts";
+import { call } from "./stored-queue-support.ts";
 
 test("a declaration reaches all brokers without waiting for a heartbeat", () =>
   Scenario.run(async (scenario) => {

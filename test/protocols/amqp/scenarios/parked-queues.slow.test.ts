@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { ScenarioQueue, valuesOf } from "./stored-queue-support.js";
+import { Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { ScenarioQueue, valuesOf } from "./stored-queue-support.ts";
 
 const flags = { "parking-open-replicas-max": "0", "parking-idle-ms": "1000" };
 

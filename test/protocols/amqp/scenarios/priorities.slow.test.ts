@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { ScenarioQueue, valuesOf } from "./stored-queue-support.js";
+import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { ScenarioQueue, valuesOf } from "./stored-queue-support.ts";
 
 /** The value of each message is its priority. */
 async function publishEach(queue: ScenarioQueue, priorities: readonly number[]): Promise<void> {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB, MIB } from "../../../../src/base/limits.js";
-import type { Published } from "../../../../src/protocols/amqp/service/amqp-queue.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { atEveryStep } from "../../../simulation/scenarios/every-step.js";
-import { MINUTE_MS, numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { call, ScenarioQueue, valuesOf } from "./stored-queue-support.js";
+import { KIB, MIB } from "../../../../src/base/limits.ts";
+import type { Published } from "../../../../src/protocols/amqp/service/amqp-queue.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { atEveryStep } from "../../../simulation/scenarios/every-step.ts";
+import { MINUTE_MS, numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { call, ScenarioQueue, valuesOf } from "./stored-queue-support.ts";
 
 const into = (queue: string) => ({ "x-dead-letter-exchange": "", "x-dead-letter-routing-key": queue });
 

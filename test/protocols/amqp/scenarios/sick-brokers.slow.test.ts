@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { cutOff } from "../../../simulation/scenarios/cut-off.js";
-import { assertBetween, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import type { RawClient } from "../support/raw-client.js";
-import { messageTo } from "../support/specs.js";
-import { connectAmqp } from "./connect-amqp.js";
-import { call, ScenarioQueue, valuesOf } from "./stored-queue-support.js";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { cutOff } from "../../../simulation/scenarios/cut-off.ts";
+import { assertBetween, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import type { RawClient } from "../support/raw-client.ts";
+import { messageTo } from "../support/specs.ts";
+import { connectAmqp } from "./connect-amqp.ts";
+import { call, ScenarioQueue, valuesOf } from "./stored-queue-support.ts";
 
 interface Stage {
   readonly scenario: Scenario;

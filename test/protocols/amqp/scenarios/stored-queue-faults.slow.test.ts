@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { atEveryStep, STEP_FAULTS } from "../../../simulation/scenarios/every-step.js";
-import { MINUTE_MS, numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { call, type ScenarioConsumer, ScenarioQueue, type Seen, valuesOf } from "./stored-queue-support.js";
+import { atEveryStep, STEP_FAULTS } from "../../../simulation/scenarios/every-step.ts";
+import { MINUTE_MS, numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { call, type ScenarioConsumer, ScenarioQueue, type Seen, valuesOf } from "./stored-queue-support.ts";
 
 const MESSAGES = 24;
 /** The queue then has the leader of the scenario's topic. */

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
-import type { QuireError } from "../../../../src/base/errors.js";
-import { fieldOf, integerOf } from "../../../../src/protocols/amqp/model/field-table.js";
-import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
+import type { QuireError } from "../../../../src/base/errors.ts";
+import { fieldOf, integerOf } from "../../../../src/protocols/amqp/model/field-table.ts";
+import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.ts";
 import type {
   AmqpQueue,
   Delivery,
   Disposition,
   QueueConsumer,
   Subscription,
-} from "../../../../src/protocols/amqp/service/amqp-queue.js";
-import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import type { Scenario } from "../../../simulation/scenarios/scenario.js";
+} from "../../../../src/protocols/amqp/service/amqp-queue.ts";
+import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import type { Scenario } from "../../../simulation/scenarios/scenario.ts";
 
 export const call = ownSessionCall();
 

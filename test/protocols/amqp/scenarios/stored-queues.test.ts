@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
-import { QueueLeaders } from "../../../../src/protocols/amqp/service/stored/queue-leaders.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { call, type ScenarioConsumer, ScenarioQueue } from "./stored-queue-support.js";
+import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.ts";
+import { QueueLeaders } from "../../../../src/protocols/amqp/service/stored/queue-leaders.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { call, type ScenarioConsumer, ScenarioQueue } from "./stored-queue-support.ts";
 
 const SETTLED_MS = 300;
 

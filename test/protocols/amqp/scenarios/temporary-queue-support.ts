@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { finish } from "../../../../src/base/scheduler/sliced.js";
-import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
-import type { AmqpQueueSpec } from "../../../../src/protocols/amqp/model/topology.js";
-import type { AmqpQueue } from "../../../../src/protocols/amqp/service/amqp-queue.js";
-import type { AmqpParts } from "../../../../src/protocols/amqp/service/amqp-routing.js";
-import type { TopologyCall } from "../../../../src/protocols/amqp/service/topology-port.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import type { Scenario } from "../../../simulation/scenarios/scenario.js";
-import { call, ScenarioConsumer } from "./stored-queue-support.js";
+import { finish } from "../../../../src/base/scheduler/sliced.ts";
+import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.ts";
+import type { AmqpQueueSpec } from "../../../../src/protocols/amqp/model/topology.ts";
+import type { AmqpQueue } from "../../../../src/protocols/amqp/service/amqp-queue.ts";
+import type { AmqpParts } from "../../../../src/protocols/amqp/service/amqp-routing.ts";
+import type { TopologyCall } from "../../../../src/protocols/amqp/service/topology-port.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import type { Scenario } from "../../../simulation/scenarios/scenario.ts";
+import { call, ScenarioConsumer } from "./stored-queue-support.ts";
 
 export const VHOST = "/";
 

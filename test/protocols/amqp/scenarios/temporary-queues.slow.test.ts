@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { MIB } from "../../../../src/base/limits.js";
-import { finish } from "../../../../src/base/scheduler/sliced.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { cutOff } from "../../../simulation/scenarios/cut-off.js";
-import { assertBetween, numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { call } from "./stored-queue-support.js";
-import { connectToAll, ScenarioConnection, VHOST } from "./temporary-queue-support.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { MIB } from "../../../../src/base/limits.ts";
+import { finish } from "../../../../src/base/scheduler/sliced.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { cutOff } from "../../../simulation/scenarios/cut-off.ts";
+import { assertBetween, numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { call } from "./stored-queue-support.ts";
+import { connectToAll, ScenarioConnection, VHOST } from "./temporary-queue-support.ts";
 
 const SHARED = { autoDelete: true };
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MIB } from "../../../../src/base/limits.js";
-import { numbers } from "../../../simulation/scenarios/scenario.js";
-import { beginOutage, LARGE } from "../../../simulation/scenarios/tier-outage.js";
-import { onTierStage } from "../../../simulation/scenarios/tier-stage.js";
-import { call, ScenarioQueue } from "./stored-queue-support.js";
+import { MIB } from "../../../../src/base/limits.ts";
+import { numbers } from "../../../simulation/scenarios/scenario.ts";
+import { beginOutage, LARGE } from "../../../simulation/scenarios/tier-outage.ts";
+import { onTierStage } from "../../../simulation/scenarios/tier-stage.ts";
+import { call, ScenarioQueue } from "./stored-queue-support.ts";
 
 test("the byte limit of an AMQP queue counts the messages in the store, but no publisher waits for its outage", () =>
   onTierStage(async (stage) => {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Edge } from "../../../../src/api/edge.js";
-import { ownCall } from "../../../../src/base/call-context.js";
-import type { AmqpRouting } from "../../../../src/protocols/amqp/service/amqp-routing.js";
-import { listAmqpObjects } from "../../../../src/protocols/amqp/service/amqp-service.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
+import type { Edge } from "../../../../src/api/edge.ts";
+import { ownCall } from "../../../../src/base/call-context.ts";
+import type { AmqpRouting } from "../../../../src/protocols/amqp/service/amqp-routing.ts";
+import { listAmqpObjects } from "../../../../src/protocols/amqp/service/amqp-service.ts";
+import { immediateLane } from "../../../support/immediate-lane.ts";
 
 /** A broker whose queue `q<n>` has `n % 7` ready messages. It counts its expensive steps. */
 function brokerWith(length: number) {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { addAmqpMetrics } from "../../../../src/protocols/amqp/service/amqp-metrics.js";
-import type { AmqpRouting } from "../../../../src/protocols/amqp/service/amqp-routing.js";
-import type { MeasuredQueue } from "../../../../src/server/statistics/queue-meter.js";
-import { MemoryMetrics } from "../../../support/memory-metrics.js";
+import { addAmqpMetrics } from "../../../../src/protocols/amqp/service/amqp-metrics.ts";
+import type { AmqpRouting } from "../../../../src/protocols/amqp/service/amqp-routing.ts";
+import type { MeasuredQueue } from "../../../../src/server/statistics/queue-meter.ts";
+import { MemoryMetrics } from "../../../support/memory-metrics.ts";
 
 const measured = (name: string | undefined, waiting: number, partitions = 1) =>
   ({

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { silentLogger } from "../../../../src/base/ports.js";
-import { WARNED_KEYS_MAX } from "../../../../src/base/warn-once.js";
-import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
-import { IgnoredSettings } from "../../../../src/protocols/amqp/service/ignored-settings.js";
+import { silentLogger } from "../../../../src/base/ports.ts";
+import { WARNED_KEYS_MAX } from "../../../../src/base/warn-once.ts";
+import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.ts";
+import { IgnoredSettings } from "../../../../src/protocols/amqp/service/ignored-settings.ts";
 
 function watched() {
   const names: unknown[] = [];

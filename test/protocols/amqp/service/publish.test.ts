@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Sliced } from "../../../../src/base/scheduler/sliced.js";
-import type { AmqpMessage } from "../../../../src/protocols/amqp/model/message.js";
-import { MessageRouter, type RoutedMessage } from "../../../../src/protocols/amqp/service/publish.js";
-import type { TopologyView } from "../../../../src/protocols/amqp/service/topology-port.js";
-import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
-import { exchangeSpec, messageTo } from "../support/specs.js";
+import type { Sliced } from "../../../../src/base/scheduler/sliced.ts";
+import type { AmqpMessage } from "../../../../src/protocols/amqp/model/message.ts";
+import { MessageRouter, type RoutedMessage } from "../../../../src/protocols/amqp/service/publish.ts";
+import type { TopologyView } from "../../../../src/protocols/amqp/service/topology-port.ts";
+import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.ts";
+import { immediateLane } from "../../../support/immediate-lane.ts";
+import { exchangeSpec, messageTo } from "../support/specs.ts";
 
 function* sliced<Result>(yields: number, result: Result): Sliced<Result> {
   for (let count = 0; count < yields; count++) yield;

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { planText } from "../../../../src/cli/moves/plan-text.js";
-import { listQueues } from "../../../../src/client/queue/queue.js";
-import { queueRulesOf } from "../../../../src/protocols/amqp/model/queue-rules.js";
-import { freeSpace } from "../../../../src/server/statistics/problems/retention-advice.js";
-import { startTestCluster } from "../../../../src/testing/index.js";
-import { ObservedCluster } from "../../../server/statistics/problems/observed-cluster.js";
-import { withTerminal } from "../../../support/with-terminal.js";
+import { planText } from "../../../../src/cli/moves/plan-text.ts";
+import { listQueues } from "../../../../src/client/queue/queue.ts";
+import { queueRulesOf } from "../../../../src/protocols/amqp/model/queue-rules.ts";
+import { freeSpace } from "../../../../src/server/statistics/problems/retention-advice.ts";
+import { startTestCluster } from "../../../../src/testing/index.ts";
+import { ObservedCluster } from "../../../server/statistics/problems/observed-cluster.ts";
+import { withTerminal } from "../../../support/with-terminal.ts";
 
 const LATE = { waiting: 70, oldestWaitingMs: 86_400_000 };
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
-import { rabbitmqMetrics } from "../../../../src/protocols/amqp/model/rabbitmq-metrics.js";
-import { until } from "../../../support/until.js";
-import { sharedCluster } from "../support/amqp-cluster.js";
+import { rabbitmqMetrics } from "../../../../src/protocols/amqp/model/rabbitmq-metrics.ts";
+import { until } from "../../../support/until.ts";
+import { sharedCluster } from "../support/amqp-cluster.ts";
 
 const cluster = sharedCluster({ brokers: 1, http: true, flags: ["--amqp-rabbitmq-metrics", "true"] });
 

@@ -1,7 +1,7 @@
 import { test } from "node:test";
-import { defineAmqpCalls } from "../../../../src/protocols/amqp/service/topology/amqp-calls.js";
-import { UsageLimits } from "../../../../src/protocols/amqp/service/usage-limits.js";
-import { checkPeerTable } from "../../../support/peer-table.js";
+import { defineAmqpCalls } from "../../../../src/protocols/amqp/service/topology/amqp-calls.ts";
+import { UsageLimits } from "../../../../src/protocols/amqp/service/usage-limits.ts";
+import { checkPeerTable } from "../../../support/peer-table.ts";
 
 test("AMQP's requests between brokers keep their JSON, route, feature level and permissions", () =>
   checkPeerTable(

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { QuireError } from "../../../../src/base/errors.js";
+import type { QuireError } from "../../../../src/base/errors.ts";
 import {
   type FieldValue,
   fieldOf,
   integerOf,
   longField,
   textField,
-} from "../../../../src/protocols/amqp/model/field-table.js";
-import type { StoredQueueInfo } from "../../../../src/protocols/amqp/model/topology.js";
-import type { Delivery } from "../../../../src/protocols/amqp/service/amqp-queue.js";
-import type { AmqpRouting } from "../../../../src/protocols/amqp/service/amqp-routing.js";
-import { StreamQueue } from "../../../../src/protocols/amqp/service/stream-queue.js";
-import { startBrokers, until } from "../../../server/routing/streams/follow-fixture.js";
-import { settle } from "../../../support/fake-clock.js";
+} from "../../../../src/protocols/amqp/model/field-table.ts";
+import type { StoredQueueInfo } from "../../../../src/protocols/amqp/model/topology.ts";
+import type { Delivery } from "../../../../src/protocols/amqp/service/amqp-queue.ts";
+import type { AmqpRouting } from "../../../../src/protocols/amqp/service/amqp-routing.ts";
+import { StreamQueue } from "../../../../src/protocols/amqp/service/stream-queue.ts";
+import { startBrokers, until } from "../../../server/routing/streams/follow-fixture.ts";
+import { settle } from "../../../support/fake-clock.ts";
 
 const READ_ORDERS = { operation: "read", resource: "topic", name: "orders" } as const;
 

@@ -1,22 +1,22 @@
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { SimClient } from "../../../simulation/run/sim-client.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { SimClient } from "../../../simulation/run/sim-client.ts";
 import {
   type Ending,
   EVERY_BROKER,
   type ProtocolClients,
   type Surroundings,
-} from "../../../simulation/run/simulated-protocol.js";
-import type { Tally } from "../../../simulation/run/tally.js";
-import { consume, poll } from "./amqp-consumers.js";
-import { AmqpHistory } from "./amqp-history.js";
-import { type AmqpPlan, SHARED, SINGLE, WORK } from "./amqp-plan.js";
-import { declareTopology, publishConfirmed, transact } from "./amqp-publishers.js";
-import { type AmqpContext, AmqpSession, type Phase } from "./amqp-session.js";
-import { BrokerContacts } from "./broker-contacts.js";
-import { checkAmqpSafety, findUnfinished } from "./check-amqp.js";
-import { Leftovers } from "./leftovers.js";
-import { holdLock, subscribe } from "./temporary-clients.js";
+} from "../../../simulation/run/simulated-protocol.ts";
+import type { Tally } from "../../../simulation/run/tally.ts";
+import { consume, poll } from "./amqp-consumers.ts";
+import { AmqpHistory } from "./amqp-history.ts";
+import { type AmqpPlan, SHARED, SINGLE, WORK } from "./amqp-plan.ts";
+import { declareTopology, publishConfirmed, transact } from "./amqp-publishers.ts";
+import { type AmqpContext, AmqpSession, type Phase } from "./amqp-session.ts";
+import { BrokerContacts } from "./broker-contacts.ts";
+import { checkAmqpSafety, findUnfinished } from "./check-amqp.ts";
+import { Leftovers } from "./leftovers.ts";
+import { holdLock, subscribe } from "./temporary-clients.ts";
 
 interface AmqpClientsOptions extends Surroundings {
   readonly plan: AmqpPlan;

@@ -1,6 +1,6 @@
-import type { Received } from "../support/raw-client.js";
-import { DEAD, type Delivery } from "./amqp-history.js";
-import { type AmqpContext, type AmqpSession, CHANNEL } from "./amqp-session.js";
+import type { Received } from "../support/raw-client.ts";
+import { DEAD, type Delivery } from "./amqp-history.ts";
+import { type AmqpContext, type AmqpSession, CHANNEL } from "./amqp-session.ts";
 
 const POLL_MS = 100;
 const RESULTS = ["ack", "ack", "ack", "ack", "requeue", "requeue", "reject"] as const;

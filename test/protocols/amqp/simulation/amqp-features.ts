@@ -1,7 +1,7 @@
-import type { Feature } from "../../../simulation/run/mix/feature.js";
-import { guest } from "../../../simulation/run/mix/guest.js";
-import { amqpSimulation } from "./amqp-simulation.js";
-import { consumedQueue, polledQueue, publisher, stream } from "./shared-topic.js";
+import type { Feature } from "../../../simulation/run/mix/feature.ts";
+import { guest } from "../../../simulation/run/mix/guest.ts";
+import { amqpSimulation } from "./amqp-simulation.ts";
+import { consumedQueue, polledQueue, publisher, stream } from "./shared-topic.ts";
 
 const listeners = ["amqp"];
 

@@ -1,6 +1,6 @@
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { Plan, TopicPlan } from "../../../simulation/run/plan.js";
-import { DEAD, type StoredQueue } from "./amqp-history.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { Plan, TopicPlan } from "../../../simulation/run/plan.ts";
+import { DEAD, type StoredQueue } from "./amqp-history.ts";
 
 /** All messages are published to `EXCHANGE`, which routes some of them on to `FANOUT`. */
 export const EXCHANGE = "events";

@@ -1,8 +1,8 @@
-import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.js";
-import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
-import { REPLY_TO } from "../../../../src/protocols/amqp/service/temporary/temporary-port.js";
-import { get } from "./amqp-consumers.js";
-import { DEAD, type Publish, type Transaction } from "./amqp-history.js";
+import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.ts";
+import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.ts";
+import { REPLY_TO } from "../../../../src/protocols/amqp/service/temporary/temporary-port.ts";
+import { get } from "./amqp-consumers.ts";
+import { DEAD, type Publish, type Transaction } from "./amqp-history.ts";
 import {
   DEAD_EXCHANGE,
   EXCHANGE,
@@ -12,8 +12,8 @@ import {
   type PublisherPlan,
   TRANSACTION_KEYS,
   WORK,
-} from "./amqp-plan.js";
-import { type AmqpContext, type AmqpSession, CHANNEL } from "./amqp-session.js";
+} from "./amqp-plan.ts";
+import { type AmqpContext, type AmqpSession, CHANNEL } from "./amqp-session.ts";
 
 /** The number of unconfirmed messages at which a publisher waits. */
 const UNCONFIRMED_MAX = 40;

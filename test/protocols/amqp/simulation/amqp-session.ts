@@ -1,15 +1,15 @@
-import { FrameType } from "../../../../src/protocols/amqp/listener/codec/frames.js";
-import type { MethodKind } from "../../../../src/protocols/amqp/listener/codec/methods.js";
-import { fieldOf } from "../../../../src/protocols/amqp/model/field-table.js";
-import { jsonOfField } from "../../../../src/protocols/amqp/model/table-json.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { World } from "../../../simulation/kernel/world.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import type { SocketLife } from "../../../simulation/run/sim-client.js";
-import { Closed, type Fields, frameOf, RawClient, type Received } from "../support/raw-client.js";
-import type { AmqpHistory, Delivery } from "./amqp-history.js";
-import type { AmqpPlan } from "./amqp-plan.js";
-import type { BrokerContacts } from "./broker-contacts.js";
+import { FrameType } from "../../../../src/protocols/amqp/listener/codec/frames.ts";
+import type { MethodKind } from "../../../../src/protocols/amqp/listener/codec/methods.ts";
+import { fieldOf } from "../../../../src/protocols/amqp/model/field-table.ts";
+import { jsonOfField } from "../../../../src/protocols/amqp/model/table-json.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { World } from "../../../simulation/kernel/world.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import type { SocketLife } from "../../../simulation/run/sim-client.ts";
+import { Closed, type Fields, frameOf, RawClient, type Received } from "../support/raw-client.ts";
+import type { AmqpHistory, Delivery } from "./amqp-history.ts";
+import type { AmqpPlan } from "./amqp-plan.ts";
+import type { BrokerContacts } from "./broker-contacts.ts";
 
 /** In the phase `draining`, clients publish nothing and acknowledge everything. In `idle`, they have no connections. */
 export type Phase = "working" | "draining" | "idle";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ClusterSimulation } from "../../../simulation/run/cluster-simulation.js";
+import { ClusterSimulation } from "../../../simulation/run/cluster-simulation.ts";
 
 const RUN = { seed: 7, mode: "within", minutes: 0.5 } as const;
 

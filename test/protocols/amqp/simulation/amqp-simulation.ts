@@ -1,6 +1,6 @@
-import type { ProtocolPlan, SimulatedProtocol } from "../../../simulation/run/simulated-protocol.js";
-import { AmqpClients } from "./amqp-clients.js";
-import { withAmqp } from "./amqp-plan.js";
+import type { ProtocolPlan, SimulatedProtocol } from "../../../simulation/run/simulated-protocol.ts";
+import { AmqpClients } from "./amqp-clients.ts";
+import { withAmqp } from "./amqp-plan.ts";
 
 const name = "amqp";
 

@@ -1,6 +1,6 @@
-import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
-import type { World } from "../../../simulation/kernel/world.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
+import type { SimNetwork } from "../../../../src/testing/network/sim-network.ts";
+import type { World } from "../../../simulation/kernel/world.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
 
 const SAMPLE_MS = 100;
 /** The time in which two brokers connect again after a fault. It covers a retransmission. */

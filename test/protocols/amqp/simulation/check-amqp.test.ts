@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AmqpHistory, DEAD, type Delivery, type Publish, type Transaction } from "./amqp-history.js";
-import { checkAmqpSafety, findUnfinished } from "./check-amqp.js";
+import { AmqpHistory, DEAD, type Delivery, type Publish, type Transaction } from "./amqp-history.ts";
+import { checkAmqpSafety, findUnfinished } from "./check-amqp.ts";
 
 interface Story {
   readonly publishes: readonly Partial<Publish>[];

@@ -1,7 +1,7 @@
 /** Compares what AMQP clients have received with what they have sent. */
-import { groupBy } from "../../../../src/base/algorithms/group-by.js";
-import { Violation } from "../../../simulation/checkers/violation.js";
-import { type AmqpHistory, DEAD, type Delivery, type Publish, type Transaction } from "./amqp-history.js";
+import { groupBy } from "../../../../src/base/algorithms/group-by.ts";
+import { Violation } from "../../../simulation/checkers/violation.ts";
+import { type AmqpHistory, DEAD, type Delivery, type Publish, type Transaction } from "./amqp-history.ts";
 
 /** @throws Violation of a rule that holds even if the queues are not drained */
 export function checkAmqpSafety(

@@ -1,10 +1,10 @@
-import { finish } from "../../../../src/base/scheduler/sliced.js";
-import type { QueueCounts } from "../../../../src/protocols/amqp/service/amqp-queue.js";
-import type { AmqpParts } from "../../../../src/protocols/amqp/service/amqp-routing.js";
-import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.js";
-import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { coreOf } from "../../../simulation/run/simulated-protocol.js";
+import { finish } from "../../../../src/base/scheduler/sliced.ts";
+import type { QueueCounts } from "../../../../src/protocols/amqp/service/amqp-queue.ts";
+import type { AmqpParts } from "../../../../src/protocols/amqp/service/amqp-routing.ts";
+import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.ts";
+import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { coreOf } from "../../../simulation/run/simulated-protocol.ts";
 
 const VHOST = "/";
 

@@ -1,9 +1,9 @@
 /** The AMQP clients of the shared topic in a mixed run. Their queues and streams adopt it. */
-import { fieldOf, integerOf } from "../../../../src/protocols/amqp/model/field-table.js";
-import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
-import type { Reading } from "../../../simulation/checkers/ledger/reading.js";
-import type { Sent } from "../../../simulation/checkers/ledger/sent.js";
-import type { FeatureContext } from "../../../simulation/run/mix/feature.js";
+import { fieldOf, integerOf } from "../../../../src/protocols/amqp/model/field-table.ts";
+import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.ts";
+import type { Reading } from "../../../simulation/checkers/ledger/reading.ts";
+import type { Sent } from "../../../simulation/checkers/ledger/sent.ts";
+import type { FeatureContext } from "../../../simulation/run/mix/feature.ts";
 import {
   type Cast,
   complainOf,
@@ -15,10 +15,10 @@ import {
   type Role,
   type RoleLife,
   type Stage,
-} from "../../../simulation/run/stage/stage.js";
-import type { Received } from "../support/raw-client.js";
-import { AmqpHistory } from "./amqp-history.js";
-import { AmqpSession, CHANNEL } from "./amqp-session.js";
+} from "../../../simulation/run/stage/stage.ts";
+import type { Received } from "../support/raw-client.ts";
+import { AmqpHistory } from "./amqp-history.ts";
+import { AmqpSession, CHANNEL } from "./amqp-session.ts";
 
 type Delivered = Received<"basic.deliver" | "basic.get-ok">;
 

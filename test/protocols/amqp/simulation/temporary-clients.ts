@@ -1,6 +1,6 @@
-import type { LockHold } from "./amqp-history.js";
-import { EXCHANGE, KEYS, LOCK, TRANSACTION_KEYS } from "./amqp-plan.js";
-import { type AmqpContext, AmqpSession, CHANNEL } from "./amqp-session.js";
+import type { LockHold } from "./amqp-history.ts";
+import { EXCHANGE, KEYS, LOCK, TRANSACTION_KEYS } from "./amqp-plan.ts";
+import { type AmqpContext, AmqpSession, CHANNEL } from "./amqp-session.ts";
 
 const POLL_MS = 100;
 const LOCK_ROUND_MS = 1_000;

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import { MIB, queueLimits } from "../../../../src/base/limits.js";
-import { finish } from "../../../../src/base/scheduler/sliced.js";
-import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.js";
-import type { CommandOf } from "../../../../src/core/cluster/metadata/section-key.js";
-import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
-import { pack } from "../../../../src/protocols/amqp/model/packed.js";
-import { expiryMsOf } from "../../../../src/protocols/amqp/model/queue-ttl.js";
-import type { AmqpQueueSpec } from "../../../../src/protocols/amqp/model/topology.js";
-import type { AmqpMetadataChange } from "../../../../src/protocols/amqp/state/amqp-info.js";
-import { AmqpObjects } from "../../../../src/protocols/amqp/state/amqp-objects.js";
-import { checkPolicyPattern } from "../../../../src/protocols/amqp/state/policy-table.js";
-import { founding, node, spec } from "../../../core/cluster/examples.js";
-import { at, exchangeSpec, policySpec, queueSpec, toExchange, toQueue } from "../support/specs.js";
+import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { MIB, queueLimits } from "../../../../src/base/limits.ts";
+import { finish } from "../../../../src/base/scheduler/sliced.ts";
+import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.ts";
+import type { CommandOf } from "../../../../src/core/cluster/metadata/section-key.ts";
+import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.ts";
+import { pack } from "../../../../src/protocols/amqp/model/packed.ts";
+import { expiryMsOf } from "../../../../src/protocols/amqp/model/queue-ttl.ts";
+import type { AmqpQueueSpec } from "../../../../src/protocols/amqp/model/topology.ts";
+import type { AmqpMetadataChange } from "../../../../src/protocols/amqp/state/amqp-info.ts";
+import { AmqpObjects } from "../../../../src/protocols/amqp/state/amqp-objects.ts";
+import { checkPolicyPattern } from "../../../../src/protocols/amqp/state/policy-table.ts";
+import { founding, node, spec } from "../../../core/cluster/examples.ts";
+import { at, exchangeSpec, policySpec, queueSpec, toExchange, toQueue } from "../support/specs.ts";
 
 const placements = [[1, 2, 3].map(node)];
 

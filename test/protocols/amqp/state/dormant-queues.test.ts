@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { NodeId } from "../../../../src/base/ids.js";
-import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import { plainHeader } from "../../../../src/base/records/record-batch.js";
-import type { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
-import { systemRandom } from "../../../../src/base/system-ports.js";
-import { UNDELAYED_MARKS_MAX } from "../../../../src/core/broker/queues/state/note-jobs.js";
-import { takeJobs } from "../../../../src/core/broker/queues/take-jobs.js";
-import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
-import type { QueueRules } from "../../../../src/protocols/amqp/model/topology.js";
-import { amqpWorkerId } from "../../../../src/protocols/amqp/model/worker-id.js";
-import type { Consumers } from "../../../../src/protocols/amqp/state/consumers/consumers.js";
-import { immediateLane, stalledWhile } from "../../../support/immediate-lane.js";
-import { amqpGroup } from "./message-limits/amqp-group.js";
+import type { NodeId } from "../../../../src/base/ids.ts";
+import { EntryKind } from "../../../../src/base/records/entry-kind.ts";
+import { plainHeader } from "../../../../src/base/records/record-batch.ts";
+import type { Scheduler } from "../../../../src/base/scheduler/scheduler.ts";
+import { systemRandom } from "../../../../src/base/system-ports.ts";
+import { UNDELAYED_MARKS_MAX } from "../../../../src/core/broker/queues/state/note-jobs.ts";
+import { takeJobs } from "../../../../src/core/broker/queues/take-jobs.ts";
+import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.ts";
+import type { QueueRules } from "../../../../src/protocols/amqp/model/topology.ts";
+import { amqpWorkerId } from "../../../../src/protocols/amqp/model/worker-id.ts";
+import type { Consumers } from "../../../../src/protocols/amqp/state/consumers/consumers.ts";
+import { immediateLane, stalledWhile } from "../../../support/immediate-lane.ts";
+import { amqpGroup } from "./message-limits/amqp-group.ts";
 
 /** A queue whose consumer has left long ago. */
 async function leftQueue(rules: Partial<QueueRules> = {}) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startTestCluster } from "../../../../src/testing/index.js";
+import { startTestCluster } from "../../../../src/testing/index.ts";
 
 test("retention writes nothing to a small queue whose messages wait, and deletes them once they have left", async (t) => {
   const cluster = await startTestCluster({ seed: 1, brokers: 1, settings: { "retention.checkMs": "10s" } });

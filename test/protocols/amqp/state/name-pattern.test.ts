@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { namePattern, patternProblem } from "../../../../src/protocols/amqp/state/name-pattern.js";
+import { namePattern, patternProblem } from "../../../../src/protocols/amqp/state/name-pattern.ts";
 
 test("a pattern that begins with an exclusion matches the names that a backtracking engine matches", () => {
   const names = ["", "amq.gen-1", "amqp", "my.amq.x", "celeryev.1", "orders.dead", "amq.dead"];

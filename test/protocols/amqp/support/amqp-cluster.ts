@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { connect as connectSocket } from "node:net";
 import { after, before } from "node:test";
 import { type ChannelModel, type ConfirmChannel, connect } from "amqplib";
-import { splitAddress } from "../../../../src/base/address.js";
-import { type ClusterOptions, InProcessCluster, STEADY_LEADERS } from "../../../support/in-process-cluster.js";
-import { until } from "../../../support/until.js";
-import { type OpenOptions, RawClient } from "./raw-client.js";
+import { splitAddress } from "../../../../src/base/address.ts";
+import { type ClusterOptions, InProcessCluster, STEADY_LEADERS } from "../../../support/in-process-cluster.ts";
+import { until } from "../../../support/until.ts";
+import { type OpenOptions, RawClient } from "./raw-client.ts";
 
 let names = 0;
 

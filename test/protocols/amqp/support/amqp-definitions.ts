@@ -1,5 +1,5 @@
 /** Small definitions in the format of RabbitMQ's export. */
-import { passwordHash } from "../../../support/password-hash.js";
+import { passwordHash } from "../../../support/password-hash.ts";
 
 export const userEntry = (name: string, password: string, hash = "sha256", tags: readonly string[] = []) => ({
   name,

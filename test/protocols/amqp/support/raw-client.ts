@@ -1,25 +1,25 @@
 import assert from "node:assert/strict";
-import { readBodySize, readProperties } from "../../../../src/protocols/amqp/listener/codec/content-header.js";
-import { FrameReader } from "../../../../src/protocols/amqp/listener/codec/frame-reader.js";
-import { FrameWriter } from "../../../../src/protocols/amqp/listener/codec/frame-writer.js";
+import { readBodySize, readProperties } from "../../../../src/protocols/amqp/listener/codec/content-header.ts";
+import { FrameReader } from "../../../../src/protocols/amqp/listener/codec/frame-reader.ts";
+import { FrameWriter } from "../../../../src/protocols/amqp/listener/codec/frame-writer.ts";
 import {
   FRAME_END,
   type Frame,
   FrameType,
   PROTOCOL_HEADER,
-} from "../../../../src/protocols/amqp/listener/codec/frames.js";
-import { readMethod } from "../../../../src/protocols/amqp/listener/codec/method-codec.js";
+} from "../../../../src/protocols/amqp/listener/codec/frames.ts";
+import { readMethod } from "../../../../src/protocols/amqp/listener/codec/method-codec.ts";
 import {
   type Content,
   type Domain,
   METHODS,
   type Method,
   type MethodKind,
-} from "../../../../src/protocols/amqp/listener/codec/methods.js";
-import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
-import type { FieldTable } from "../../../../src/protocols/amqp/model/field-table.js";
-import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.js";
-import type { ByteSocket } from "../../../../src/server/listener/socket-port.js";
+} from "../../../../src/protocols/amqp/listener/codec/methods.ts";
+import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.ts";
+import type { FieldTable } from "../../../../src/protocols/amqp/model/field-table.ts";
+import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.ts";
+import type { ByteSocket } from "../../../../src/server/listener/socket-port.ts";
 
 /** A method of the broker. Only a delivery, a get-ok and a return have content. */
 export type Received<Kind extends MethodKind = MethodKind> = Method<Kind> & {

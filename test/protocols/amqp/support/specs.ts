@@ -1,6 +1,6 @@
 /** Declarations in the virtual host `/`, with arguments as JSON. */
-import type { AmqpMessage } from "../../../../src/protocols/amqp/model/message.js";
-import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
+import type { AmqpMessage } from "../../../../src/protocols/amqp/model/message.ts";
+import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.ts";
 import type {
   AmqpName,
   AmqpQueueSpec,
@@ -8,7 +8,7 @@ import type {
   ExchangeSpec,
   ExchangeType,
   PolicySpec,
-} from "../../../../src/protocols/amqp/model/topology.js";
+} from "../../../../src/protocols/amqp/model/topology.ts";
 
 export const at = (name: string): AmqpName => ({ vhost: "/", name });
 

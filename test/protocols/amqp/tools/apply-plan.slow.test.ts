@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { start } from "../../../tools/cluster-file/apply-scene.js";
+import { start } from "../../../tools/cluster-file/apply-scene.ts";
 
 test("an AMQP queue takes no data from a topic or group that stays", async (t) => {
   const { apply } = await start(t);

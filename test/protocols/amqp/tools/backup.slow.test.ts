@@ -2,19 +2,19 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { Quire } from "../../../../src/client/index.js";
-import { stateKinds } from "../../../../src/installed/state-kinds.js";
-import { pack } from "../../../../src/protocols/amqp/model/packed.js";
-import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
-import { planAmqp } from "../../../../src/protocols/amqp/tools/backup/restore-amqp.js";
-import { startTestCluster } from "../../../../src/testing/index.js";
-import { createBackup } from "../../../../src/tools/backup/create-backup.js";
-import { Destination } from "../../../../src/tools/backup/destination.js";
-import { planRestore, type RestoreChoices } from "../../../../src/tools/backup/restore-plan.js";
-import { pointAt } from "../../../../src/tools/backup/restore-point.js";
-import { runRestore } from "../../../../src/tools/backup/run-restore.js";
-import { MemoryStore } from "../../../core/object-store/memory-store.js";
-import { SHOP } from "../support/amqp-definitions.js";
+import type { Quire } from "../../../../src/client/index.ts";
+import { stateKinds } from "../../../../src/installed/state-kinds.ts";
+import { pack } from "../../../../src/protocols/amqp/model/packed.ts";
+import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.ts";
+import { planAmqp } from "../../../../src/protocols/amqp/tools/backup/restore-amqp.ts";
+import { startTestCluster } from "../../../../src/testing/index.ts";
+import { createBackup } from "../../../../src/tools/backup/create-backup.ts";
+import { Destination } from "../../../../src/tools/backup/destination.ts";
+import { planRestore, type RestoreChoices } from "../../../../src/tools/backup/restore-plan.ts";
+import { pointAt } from "../../../../src/tools/backup/restore-point.ts";
+import { runRestore } from "../../../../src/tools/backup/run-restore.ts";
+import { MemoryStore } from "../../../core/object-store/memory-store.ts";
+import { SHOP } from "../support/amqp-definitions.ts";
 
 const { signal } = new AbortController();
 const NOW_MS = Date.UTC(2030, 0);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { stateKinds } from "../../../../src/installed/state-kinds.js";
-import { parseClusterFile } from "../../../../src/tools/cluster-file/cluster-file.js";
+import { stateKinds } from "../../../../src/installed/state-kinds.ts";
+import { parseClusterFile } from "../../../../src/tools/cluster-file/cluster-file.ts";
 
 test("an ambiguous number in the arguments of a queue is reported with its line", () => {
   const content = "amqpQueues:\n  - { name: a, arguments: { x-message-ttl: 60.000 } }";

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { ReusedQuire } from "../../../support/reused-quire.js";
-import { until } from "../../../support/until.js";
-import { sharedCluster } from "../support/amqp-cluster.js";
-import { SHOP } from "../support/amqp-definitions.js";
+import { ReusedQuire } from "../../../support/reused-quire.ts";
+import { until } from "../../../support/until.ts";
+import { sharedCluster } from "../support/amqp-cluster.ts";
+import { SHOP } from "../support/amqp-definitions.ts";
 
 const cluster = sharedCluster({ brokers: 1 });
 const reused = new ReusedQuire();

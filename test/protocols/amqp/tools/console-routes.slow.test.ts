@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { ConfirmChannel, GetMessage, Options } from "amqplib";
-import type { AmqpDetails, AmqpMoved } from "../../../../src/client/index.js";
-import type { GotAnswer } from "../../../../src/protocols/amqp/web/amqp-answers.js";
-import { serveApi } from "../../../console/api/harness.js";
-import { until } from "../../../support/until.js";
-import { sharedCluster, uniqueName } from "../support/amqp-cluster.js";
+import type { AmqpDetails, AmqpMoved } from "../../../../src/client/index.ts";
+import type { GotAnswer } from "../../../../src/protocols/amqp/web/amqp-answers.ts";
+import { serveApi } from "../../../console/api/harness.ts";
+import { until } from "../../../support/until.ts";
+import { sharedCluster, uniqueName } from "../support/amqp-cluster.ts";
 
 const cluster = sharedCluster({ brokers: 1 });
 const vhost = "/";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { stateKinds } from "../../../../src/installed/state-kinds.js";
-import { topicChoice } from "../../../../src/tools/mirror/topic-choice.js";
-import { leftOutOfMirror } from "../../../../src/tools/state-kinds/left-out.js";
-import { mirrorOf, setUp } from "../../../tools/mirror/queue-mirror-scene.js";
+import { stateKinds } from "../../../../src/installed/state-kinds.ts";
+import { topicChoice } from "../../../../src/tools/mirror/topic-choice.ts";
+import { leftOutOfMirror } from "../../../../src/tools/state-kinds/left-out.ts";
+import { mirrorOf, setUp } from "../../../tools/mirror/queue-mirror-scene.ts";
 
 test("an AMQP queue is copied as an ordinary topic and group, and the mirror stops when a queue takes the copy over", async (context) => {
   const { quire, round, mirror } = await setUp(context, "jobs");

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { readDefinitionsFile } from "../../../../src/protocols/amqp/tools/commands/read-definitions-file.js";
+import { readDefinitionsFile } from "../../../../src/protocols/amqp/tools/commands/read-definitions-file.ts";
 
 function reader(t: TestContext): (content: Buffer | string) => Promise<unknown> {
   const folder = mkdtempSync(join(tmpdir(), "quire-test-"));

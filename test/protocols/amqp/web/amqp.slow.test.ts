@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MARKUP } from "../../../console/web/mock-queues.js";
-import { openConsole, PHONE } from "../../../console/web/open-console.js";
-import { withoutBrowser } from "../../../support/browser.js";
+import { MARKUP } from "../../../console/web/mock-queues.ts";
+import { openConsole, PHONE } from "../../../console/web/open-console.ts";
+import { withoutBrowser } from "../../../support/browser.ts";
 
 const options = { skip: withoutBrowser };
 const vhost = "a/b";

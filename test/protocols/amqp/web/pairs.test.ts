@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { POLICY_KEYS } from "../../../../src/protocols/amqp/model/policy-definition.js";
-import { PROPERTY_NAMES } from "../../../../src/protocols/amqp/model/properties-json.js";
-import { QUEUE_ARGUMENTS } from "../../../../src/protocols/amqp/model/queue-arguments.js";
-import { QUEUE_TYPES } from "../../../../src/protocols/amqp/model/topology.js";
-import { POLICY_HINTS, PROPERTY_HINTS, queueHints } from "../../../../src/protocols/amqp/web/hints.js";
-import { arePairsValid, objectOfPairs, type Pair, pairsOfObject } from "../../../../src/protocols/amqp/web/pairs.js";
+import { POLICY_KEYS } from "../../../../src/protocols/amqp/model/policy-definition.ts";
+import { PROPERTY_NAMES } from "../../../../src/protocols/amqp/model/properties-json.ts";
+import { QUEUE_ARGUMENTS } from "../../../../src/protocols/amqp/model/queue-arguments.ts";
+import { QUEUE_TYPES } from "../../../../src/protocols/amqp/model/topology.ts";
+import { POLICY_HINTS, PROPERTY_HINTS, queueHints } from "../../../../src/protocols/amqp/web/hints.ts";
+import { arePairsValid, objectOfPairs, type Pair, pairsOfObject } from "../../../../src/protocols/amqp/web/pairs.ts";
 
 test("an editor returns the values that it was given, with their types", () => {
   const object = { text: "1", number: 1, no: false, list: ["a", 2], nothing: null, empty: "" };

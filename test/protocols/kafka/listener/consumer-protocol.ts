@@ -3,20 +3,20 @@
  * structure.
  */
 
-import type { DataCodec } from "../../../../src/protocols/kafka/protocol/api-codec.js";
-import { MalformedMessageError } from "../../../../src/protocols/kafka/protocol/malformed-message-error.js";
-import { KafkaReader } from "../../../../src/protocols/kafka/protocol/reader.js";
-import { KafkaWriter } from "../../../../src/protocols/kafka/protocol/writer.js";
+import type { DataCodec } from "../../../../src/protocols/kafka/protocol/api-codec.ts";
+import { MalformedMessageError } from "../../../../src/protocols/kafka/protocol/malformed-message-error.ts";
+import { KafkaReader } from "../../../../src/protocols/kafka/protocol/reader.ts";
+import { KafkaWriter } from "../../../../src/protocols/kafka/protocol/writer.ts";
 import {
   type ConsumerProtocolAssignment,
   ConsumerProtocolAssignmentCodec,
   type ConsumerProtocolAssignmentInit,
-} from "../protocol/generated/consumer-protocol-assignment.js";
+} from "../protocol/generated/consumer-protocol-assignment.ts";
 import {
   type ConsumerProtocolSubscription,
   ConsumerProtocolSubscriptionCodec,
   type ConsumerProtocolSubscriptionInit,
-} from "../protocol/generated/consumer-protocol-subscription.js";
+} from "../protocol/generated/consumer-protocol-subscription.ts";
 
 /** Returns undefined if the bytes are something else, which is a member's right. */
 export const decodeSubscription = (bytes: Uint8Array): ConsumerProtocolSubscription | undefined =>

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { kafkaConfig } from "../../../../src/protocols/kafka/model/kafka-settings.js";
-import { brokerConfigs } from "../../../../src/testing/broker-configs.js";
-import { MemoryCluster } from "../../../../src/testing/memory-cluster.js";
-import { KafkaWorkload } from "../../../support/kafka-workload.js";
+import { kafkaConfig } from "../../../../src/protocols/kafka/model/kafka-settings.ts";
+import { brokerConfigs } from "../../../../src/testing/broker-configs.ts";
+import { MemoryCluster } from "../../../../src/testing/memory-cluster.ts";
+import { KafkaWorkload } from "../../../support/kafka-workload.ts";
 
 test("a Kafka client of the in-memory cluster continues after the leader of its partition is killed", async () => {
   const configs = brokerConfigs(3, {}, ["kafka"]);

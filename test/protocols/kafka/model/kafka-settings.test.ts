@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { resolveAddresses } from "../../../../src/node/addresses.js";
-import { resolve } from "../../../../src/node/settings.js";
-import { exposureOf } from "../../../../src/server/config/exposure.js";
-import type { Config } from "../../../../src/server/config/settings.js";
+import { resolveAddresses } from "../../../../src/node/addresses.ts";
+import { resolve } from "../../../../src/node/settings.ts";
+import { exposureOf } from "../../../../src/server/config/exposure.ts";
+import type { Config } from "../../../../src/server/config/settings.ts";
 
 const configOf = (content: object): Config => resolve({ file: { name: "quire.yaml", content } }).config;
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Metadata } from "../../../../src/protocols/kafka/protocol/generated/metadata.js";
-import { encodeInSlices } from "../../../../src/protocols/kafka/protocol/headers.js";
-import { KafkaWriter } from "../../../../src/protocols/kafka/protocol/writer.js";
+import { Metadata } from "../../../../src/protocols/kafka/protocol/generated/metadata.ts";
+import { encodeInSlices } from "../../../../src/protocols/kafka/protocol/headers.ts";
+import { KafkaWriter } from "../../../../src/protocols/kafka/protocol/writer.ts";
 
 const listOf = <Item>(length: number, item: (at: number) => Item): Item[] =>
   Array.from({ length }, (_, at) => item(at));

@@ -3,8 +3,8 @@
  * that code shows.
  */
 import { readFileSync } from "node:fs";
-import type { ApiFacts } from "../../../../src/protocols/kafka/protocol/api-codec.js";
-import * as fc from "../../../support/fast-check.js";
+import type { ApiFacts } from "../../../../src/protocols/kafka/protocol/api-codec.ts";
+import * as fc from "../../../support/fast-check.ts";
 
 interface SchemaField {
   readonly name: string;
@@ -42,10 +42,7 @@ export const versionsOf = ({ minVersion, maxVersion }: ApiFacts): number[] =>
 
 /** Returns messages with exactly the fields of a version. @param name of a schema, such as `JoinGroupRequest` */
 export function messageOf(name: string, version: number): fc.Arbitrary<object> {
-  const text = readFileSync(
-    new URL(`../../../../../scripts/kafka-codec/schemas/${name}.json`, import.meta.url),
-    "utf8",
-  );
+  const text = readFileSync(new URL(`../../../../scripts/kafka-codec/schemas/${name}.json`, import.meta.url), "utf8");
   const schema: Schema = JSON.parse(text.replace(/^\s*\/\/.*$/gm, ""));
   const has = (range = "none"): boolean => {
     const [from = 0, to = from] = range.replace("+", "-99").split("-").map(Number);

@@ -2,17 +2,17 @@
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { test } from "node:test";
-import { JoinGroup } from "../../../../src/protocols/kafka/protocol/generated/join-group.js";
-import { Metadata } from "../../../../src/protocols/kafka/protocol/generated/metadata.js";
-import { OffsetCommit } from "../../../../src/protocols/kafka/protocol/generated/offset-commit.js";
-import { OffsetFetch } from "../../../../src/protocols/kafka/protocol/generated/offset-fetch.js";
+import { JoinGroup } from "../../../../src/protocols/kafka/protocol/generated/join-group.ts";
+import { Metadata } from "../../../../src/protocols/kafka/protocol/generated/metadata.ts";
+import { OffsetCommit } from "../../../../src/protocols/kafka/protocol/generated/offset-commit.ts";
+import { OffsetFetch } from "../../../../src/protocols/kafka/protocol/generated/offset-fetch.ts";
 import {
   encodeResponse,
   readRequestBody,
   readRequestHeader,
-} from "../../../../src/protocols/kafka/protocol/headers.js";
-import { KafkaReader } from "../../../../src/protocols/kafka/protocol/reader.js";
-import { decodeAssignment } from "../listener/consumer-protocol.js";
+} from "../../../../src/protocols/kafka/protocol/headers.ts";
+import { KafkaReader } from "../../../../src/protocols/kafka/protocol/reader.ts";
+import { decodeAssignment } from "../listener/consumer-protocol.ts";
 
 const kafkajs = (path: string) => createRequire(import.meta.url)(`kafkajs/src/${path}`);
 

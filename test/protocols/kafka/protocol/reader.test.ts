@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DescribeGroups } from "../../../../src/protocols/kafka/protocol/generated/describe-groups.js";
-import { Heartbeat } from "../../../../src/protocols/kafka/protocol/generated/heartbeat.js";
-import { MalformedMessageError } from "../../../../src/protocols/kafka/protocol/malformed-message-error.js";
-import { KafkaReader, REQUEST_ELEMENTS_MAX } from "../../../../src/protocols/kafka/protocol/reader.js";
-import { KafkaWriter } from "../../../../src/protocols/kafka/protocol/writer.js";
+import { DescribeGroups } from "../../../../src/protocols/kafka/protocol/generated/describe-groups.ts";
+import { Heartbeat } from "../../../../src/protocols/kafka/protocol/generated/heartbeat.ts";
+import { MalformedMessageError } from "../../../../src/protocols/kafka/protocol/malformed-message-error.ts";
+import { KafkaReader, REQUEST_ELEMENTS_MAX } from "../../../../src/protocols/kafka/protocol/reader.ts";
+import { KafkaWriter } from "../../../../src/protocols/kafka/protocol/writer.ts";
 
 function readerOf(hex: string, isFlexible = false): KafkaReader {
   return Object.assign(new KafkaReader(Buffer.from(hex.replaceAll(" ", ""), "hex")), { isFlexible });

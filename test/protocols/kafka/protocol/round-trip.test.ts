@@ -6,17 +6,17 @@ import {
   readRequestBody,
   readRequestHeader,
   readResponseBody,
-} from "../../../../src/protocols/kafka/protocol/headers.js";
-import { KafkaReader } from "../../../../src/protocols/kafka/protocol/reader.js";
-import * as fc from "../../../support/fast-check.js";
+} from "../../../../src/protocols/kafka/protocol/headers.ts";
+import { KafkaReader } from "../../../../src/protocols/kafka/protocol/reader.ts";
+import * as fc from "../../../support/fast-check.ts";
 import {
   decodeAssignment,
   decodeSubscription,
   encodeAssignment,
   encodeSubscription,
-} from "../listener/consumer-protocol.js";
-import { ALL_CODECS } from "./generated/all-codecs.js";
-import { messageOf, versionsOf } from "./messages.js";
+} from "../listener/consumer-protocol.ts";
+import { ALL_CODECS } from "./generated/all-codecs.ts";
+import { messageOf, versionsOf } from "./messages.ts";
 
 const RUNS = { numRuns: 15 };
 

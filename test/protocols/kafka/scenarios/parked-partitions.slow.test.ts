@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ClientCodec } from "../../../../src/protocols/kafka/protocol/api-codec.js";
-import { EndTxnClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/end-txn.js";
-import { FetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
-import { FindCoordinatorClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/find-coordinator.js";
-import { InitProducerIdClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/init-producer-id.js";
-import { ListOffsetsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/list-offsets.js";
-import { OffsetCommitClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/offset-commit.js";
-import { ProduceClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/produce.js";
-import { addressOf, KafkaCluster } from "../../../../src/protocols/kafka/tools/wire-client/kafka-cluster.js";
-import { Scenario, type ScenarioClient, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { kafkaBatch, kafkaRecord } from "../../../support/kafka-records.js";
+import type { ClientCodec } from "../../../../src/protocols/kafka/protocol/api-codec.ts";
+import { EndTxnClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/end-txn.ts";
+import { FetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
+import { FindCoordinatorClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/find-coordinator.ts";
+import { InitProducerIdClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/init-producer-id.ts";
+import { ListOffsetsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/list-offsets.ts";
+import { OffsetCommitClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/offset-commit.ts";
+import { ProduceClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/produce.ts";
+import { addressOf, KafkaCluster } from "../../../../src/protocols/kafka/tools/wire-client/kafka-cluster.ts";
+import { Scenario, type ScenarioClient, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { kafkaBatch, kafkaRecord } from "../../../support/kafka-records.ts";
 
 const flags = { "parking-open-replicas-max": "0", "parking-idle-ms": "1000" };
 const TRANSACTIONAL = 0x10;

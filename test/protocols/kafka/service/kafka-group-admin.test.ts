@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type CallContext, ownCall } from "../../../../src/base/call-context.js";
-import type { QuireError } from "../../../../src/base/errors.js";
-import { limits } from "../../../../src/base/limits.js";
-import type { TopicPartition } from "../../../../src/core/cluster/view.js";
-import { listKafkaGroups } from "../../../../src/protocols/kafka/service/kafka-group-admin.js";
-import { describeLocally } from "../../../../src/protocols/kafka/service/local-descriptions.js";
-import { kafkaCoordinatorOf } from "../../../../src/protocols/kafka/state/groups/kafka-groups-port.js";
-import { firstPlace, lastPlace } from "../../../../src/server/routing/describe-group.js";
-import { fromOutcome, type Outcome } from "../../../../src/server/routing/peer-outcome.js";
-import type { Routing } from "../../../../src/server/routing/routing.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { FakeView } from "../../../support/fake-view.js";
-import { withKafkaCalls } from "../../../support/with-kafka-calls.js";
+import { type CallContext, ownCall } from "../../../../src/base/call-context.ts";
+import type { QuireError } from "../../../../src/base/errors.ts";
+import { limits } from "../../../../src/base/limits.ts";
+import type { TopicPartition } from "../../../../src/core/cluster/view.ts";
+import { listKafkaGroups } from "../../../../src/protocols/kafka/service/kafka-group-admin.ts";
+import { describeLocally } from "../../../../src/protocols/kafka/service/local-descriptions.ts";
+import { kafkaCoordinatorOf } from "../../../../src/protocols/kafka/state/groups/kafka-groups-port.ts";
+import { firstPlace, lastPlace } from "../../../../src/server/routing/describe-group.ts";
+import { fromOutcome, type Outcome } from "../../../../src/server/routing/peer-outcome.ts";
+import type { Routing } from "../../../../src/server/routing/routing.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { FakeView } from "../../../support/fake-view.ts";
+import { withKafkaCalls } from "../../../support/with-kafka-calls.ts";
 
 /** The names are so long that the list of each coordinator has several parts. */
 const NAMES = Array.from({ length: 400 }, (_, at) => String(at).padStart(3, "0").padEnd(1_000, "."));

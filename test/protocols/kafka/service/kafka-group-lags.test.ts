@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ownCall } from "../../../../src/base/call-context.js";
-import { QuireError } from "../../../../src/base/errors.js";
-import { offset } from "../../../../src/base/ids.js";
-import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.js";
-import { askEach } from "../../../../src/protocols/kafka/service/group-requests.js";
+import { ownCall } from "../../../../src/base/call-context.ts";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { offset } from "../../../../src/base/ids.ts";
+import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.ts";
+import { askEach } from "../../../../src/protocols/kafka/service/group-requests.ts";
 import {
   KafkaGroupLags,
   type KafkaGroupLagsOptions,
-} from "../../../../src/protocols/kafka/service/kafka-group-lags.js";
-import type { KafkaGroupCoordinator } from "../../../../src/protocols/kafka/state/groups/kafka-group-coordinator.js";
-import { StoredGroups } from "../../../../src/protocols/kafka/state/groups/stored-groups.js";
-import { fixture } from "../../../core/broker/fixture.js";
-import { FakeClock, settle } from "../../../support/fake-clock.js";
-import { FakeView } from "../../../support/fake-view.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
-import { withKafkaCalls } from "../../../support/with-kafka-calls.js";
+} from "../../../../src/protocols/kafka/service/kafka-group-lags.ts";
+import type { KafkaGroupCoordinator } from "../../../../src/protocols/kafka/state/groups/kafka-group-coordinator.ts";
+import { StoredGroups } from "../../../../src/protocols/kafka/state/groups/stored-groups.ts";
+import { fixture } from "../../../core/broker/fixture.ts";
+import { FakeClock, settle } from "../../../support/fake-clock.ts";
+import { FakeView } from "../../../support/fake-view.ts";
+import { immediateLane } from "../../../support/immediate-lane.ts";
+import { withKafkaCalls } from "../../../support/with-kafka-calls.ts";
 
 /**
  * A group whose member owns `orders/0`. Without `ofLeader`, that partition ends at offset 10, and its records are an

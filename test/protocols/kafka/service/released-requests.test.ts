@@ -1,6 +1,6 @@
 import { test } from "node:test";
-import { defineKafkaCalls } from "../../../../src/protocols/kafka/service/group-requests.js";
-import { checkPeerTable } from "../../../support/peer-table.js";
+import { defineKafkaCalls } from "../../../../src/protocols/kafka/service/group-requests.ts";
+import { checkPeerTable } from "../../../support/peer-table.ts";
 
 test("the requests about Kafka's groups keep their JSON, route, feature level and permissions", () =>
   checkPeerTable(

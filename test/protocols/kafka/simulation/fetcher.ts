@@ -1,11 +1,11 @@
-import { groupBy } from "../../../../src/base/algorithms/group-by.js";
-import { KafkaAttribute, KafkaBatchAt, kafkaAttributesOf } from "../../../../src/base/records/kafka-batch.js";
-import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.js";
-import { FetchClient, type PartitionData } from "../../../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
-import { ListOffsetsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/list-offsets.js";
-import { recordsOfKafkaBatch } from "../../../support/kafka-records.js";
-import { historyOf, type Seen } from "./kafka-history.js";
-import { BACKOFF_MS, type SimKafka } from "./sim-kafka.js";
+import { groupBy } from "../../../../src/base/algorithms/group-by.ts";
+import { KafkaAttribute, KafkaBatchAt, kafkaAttributesOf } from "../../../../src/base/records/kafka-batch.ts";
+import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { FetchClient, type PartitionData } from "../../../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
+import { ListOffsetsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/list-offsets.ts";
+import { recordsOfKafkaBatch } from "../../../support/kafka-records.ts";
+import { historyOf, type Seen } from "./kafka-history.ts";
+import { BACKOFF_MS, type SimKafka } from "./sim-kafka.ts";
 
 export interface FetchOptions {
   /**

@@ -1,15 +1,15 @@
-import { features } from "../../../../src/base/feature-level.js";
-import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.js";
-import { OffsetCommitClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/offset-commit.js";
-import { OffsetFetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.js";
-import { TxnOffsetCommitClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/txn-offset-commit.js";
-import type { Place } from "../../../simulation/checkers/ledger/sent.js";
-import type { SocketRoleLife, Stage } from "../../../simulation/run/stage/stage.js";
-import { Fetcher, type FetchOptions, type Polled } from "./fetcher.js";
-import { historyOf } from "./kafka-history.js";
-import { type ClassicHabits, ClassicMembership, type Membership, NewMembership, type Owner } from "./memberships.js";
-import { firstErrorOf, SimKafka } from "./sim-kafka.js";
-import type { Transactor } from "./transactor.js";
+import { features } from "../../../../src/base/feature-level.ts";
+import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { OffsetCommitClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/offset-commit.ts";
+import { OffsetFetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.ts";
+import { TxnOffsetCommitClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/txn-offset-commit.ts";
+import type { Place } from "../../../simulation/checkers/ledger/sent.ts";
+import type { SocketRoleLife, Stage } from "../../../simulation/run/stage/stage.ts";
+import { Fetcher, type FetchOptions, type Polled } from "./fetcher.ts";
+import { historyOf } from "./kafka-history.ts";
+import { type ClassicHabits, ClassicMembership, type Membership, NewMembership, type Owner } from "./memberships.ts";
+import { firstErrorOf, SimKafka } from "./sim-kafka.ts";
+import type { Transactor } from "./transactor.ts";
 
 export interface Habits extends Pick<FetchOptions, "readAhead">, Pick<ClassicHabits, "refreshesToAssign"> {
   readonly clientId: string;

@@ -1,9 +1,9 @@
-import type { Feature, FeatureContext } from "../../../simulation/run/mix/feature.js";
-import type { TopicPlan } from "../../../simulation/run/plan.js";
-import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
-import type { Cast, Life, Stage } from "../../../simulation/run/stage/stage.js";
-import { CLIENTS } from "./group-consumer.js";
-import { historyOf } from "./kafka-history.js";
+import type { Feature, FeatureContext } from "../../../simulation/run/mix/feature.ts";
+import type { TopicPlan } from "../../../simulation/run/plan.ts";
+import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.ts";
+import type { Cast, Life, Stage } from "../../../simulation/run/stage/stage.ts";
+import { CLIENTS } from "./group-consumer.ts";
+import { historyOf } from "./kafka-history.ts";
 import {
   type AssignedPlan,
   assignedReader,
@@ -13,11 +13,11 @@ import {
   group,
   groupAtLatest,
   processors,
-} from "./kafka-readers.js";
-import { type ProducerOptions, produce, transact } from "./kafka-writers.js";
-import { SESSION_MS } from "./memberships.js";
-import { shareGroup } from "./share-consumer.js";
-import { INTERNAL_REQUESTS, withInternalListener } from "./sim-kafka.js";
+} from "./kafka-readers.ts";
+import { type ProducerOptions, produce, transact } from "./kafka-writers.ts";
+import { SESSION_MS } from "./memberships.ts";
+import { shareGroup } from "./share-consumer.ts";
+import { INTERNAL_REQUESTS, withInternalListener } from "./sim-kafka.ts";
 
 const RACK = "kafka rack";
 const RECOMPRESSIONS = "changes of compression.type";

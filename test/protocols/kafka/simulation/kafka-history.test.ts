@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KafkaHistory, type Seen } from "./kafka-history.js";
+import { KafkaHistory, type Seen } from "./kafka-history.ts";
 
 const at = (offset: number, value = `v${offset}`): Seen => ({ partition: 0, offset, value, timestampMs: 10 * offset });
 /** Offset 2 is aborted. */

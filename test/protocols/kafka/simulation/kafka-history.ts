@@ -2,9 +2,9 @@
  * Finds those anomalies of Jepsen's Kafka workload (jepsen.tests.kafka) that need offsets. The ledger finds lost and
  * unseen writes, duplicates, and reads of refused records.
  */
-import type { Stored } from "../../../simulation/checkers/ledger/key-ledger.js";
-import { nameOf, type Place } from "../../../simulation/checkers/ledger/sent.js";
-import { type Violation, violation } from "../../../simulation/checkers/violation.js";
+import type { Stored } from "../../../simulation/checkers/ledger/key-ledger.ts";
+import { nameOf, type Place } from "../../../simulation/checkers/ledger/sent.ts";
+import { type Violation, violation } from "../../../simulation/checkers/violation.ts";
 
 export interface Seen extends Place {
   readonly value: string;

@@ -1,14 +1,14 @@
-import { inMix, leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.js";
+import { inMix, leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.ts";
 
 const growth = mutantsOf("growth");
 const GROUPS = "protocols/kafka/state/groups";
-const WAITS = `${GROUPS}/child-waits.js`;
+const WAITS = `${GROUPS}/child-waits.ts`;
 const WAITS_TEST = "test/protocols/kafka/state/groups/child-waits.test.ts";
 
 const FETCH_WAITS_TEST = "test/protocols/kafka/state/groups/fetch-waits.test.ts";
 const grown = (...features: string[]): string[] => ["producer", "growth", ...features];
 const HOLDS_NO_FETCHES = [
-  "protocols/kafka/service/growth-requests.js",
+  "protocols/kafka/service/growth-requests.ts",
   "supports(routing.view, features.heldFetches)",
   "false",
 ] as const;
@@ -39,7 +39,7 @@ export const kafkaMutants: readonly Mutant[] = [
   inMix(
     ["kafka transactions", "kafka reader"],
     mutantsOf("kafka")("read_committed reads open transactions", [
-      "protocols/kafka/listener/data/fetch-handler.js",
+      "protocols/kafka/listener/data/fetch-handler.ts",
       "request.isolationLevel !== READ_COMMITTED",
       "true",
     ]),
@@ -47,7 +47,7 @@ export const kafkaMutants: readonly Mutant[] = [
   inMix(
     ["kafka transactions", "kafka reader"],
     mutantsOf("kafka")("a late EndTxn ends the next transaction", [
-      "core/broker/kafka-transactions/transactional-ids.js",
+      "core/broker/kafka-transactions/transactional-ids.ts",
       'if (hasBegun(id)) return "fenced";',
       "if (hasBegun(id)) return this.#endEpoch({ ...step, producerEpoch: id.producerEpoch }, nowMs);",
     ]),
@@ -75,7 +75,7 @@ export const kafkaMutants: readonly Mutant[] = [
   leftTo(
     "test/protocols/kafka/listener/groups/growth.slow.test.ts",
     growth("a classic group keeps a waiting child in its leader's assignment", [
-      `${GROUPS}/classic/classic-membership.js`,
+      `${GROUPS}/classic/classic-membership.ts`,
       "this.waits.isHeld(at)",
       "false",
     ]),

@@ -1,16 +1,16 @@
 /** Programs that read with Kafka consumers. */
 
-import { groupBy } from "../../../../src/base/algorithms/group-by.js";
-import { features, supports } from "../../../../src/base/feature-level.js";
-import type { Stored } from "../../../simulation/checkers/ledger/key-ledger.js";
-import type { Guarantee, Reading } from "../../../simulation/checkers/ledger/reading.js";
-import type { Place, Sent } from "../../../simulation/checkers/ledger/sent.js";
-import { type Cast, happens, type Role, type SocketRoleLife, type Stage } from "../../../simulation/run/stage/stage.js";
-import { EARLIEST, Fetcher, type FetchOptions, LATEST } from "./fetcher.js";
-import { GroupConsumer, type GroupOptions } from "./group-consumer.js";
-import { historyOf, type Seen } from "./kafka-history.js";
-import { SimKafka } from "./sim-kafka.js";
-import { Transactor } from "./transactor.js";
+import { groupBy } from "../../../../src/base/algorithms/group-by.ts";
+import { features, supports } from "../../../../src/base/feature-level.ts";
+import type { Stored } from "../../../simulation/checkers/ledger/key-ledger.ts";
+import type { Guarantee, Reading } from "../../../simulation/checkers/ledger/reading.ts";
+import type { Place, Sent } from "../../../simulation/checkers/ledger/sent.ts";
+import { type Cast, happens, type Role, type SocketRoleLife, type Stage } from "../../../simulation/run/stage/stage.ts";
+import { EARLIEST, Fetcher, type FetchOptions, LATEST } from "./fetcher.ts";
+import { GroupConsumer, type GroupOptions } from "./group-consumer.ts";
+import { historyOf, type Seen } from "./kafka-history.ts";
+import { SimKafka } from "./sim-kafka.ts";
+import { Transactor } from "./transactor.ts";
 
 export const EFFECTS = "kafka-output";
 /** `--timeout-ms` of the console consumer. */

@@ -1,15 +1,15 @@
 /** The ways of Kafka clients to the records of a topic. */
-import { DeleteRecordsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/delete-records.js";
-import { DeleteTopicsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/delete-topics.js";
-import { FetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
-import { IncrementalAlterConfigsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/incremental-alter-configs.js";
-import { ProduceClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/produce.js";
-import { KafkaConnection } from "../../../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
-import { saslLogin } from "../../../../src/protocols/kafka/tools/wire-client/sasl-login.js";
-import { CHANGED_RETENTION_MS, type Data, type Way } from "../../../simulation/run/permissions/repertoire.js";
-import { rulesFeature } from "../../../simulation/run/permissions/rules-feature.js";
-import { CALL_MS, type Visitor } from "../../../simulation/run/permissions/visitor.js";
-import { kafkaBatch, kafkaRecord } from "../../../support/kafka-records.js";
+import { DeleteRecordsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/delete-records.ts";
+import { DeleteTopicsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/delete-topics.ts";
+import { FetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
+import { IncrementalAlterConfigsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/incremental-alter-configs.ts";
+import { ProduceClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/produce.ts";
+import { KafkaConnection } from "../../../../src/protocols/kafka/tools/wire-client/kafka-connection.ts";
+import { saslLogin } from "../../../../src/protocols/kafka/tools/wire-client/sasl-login.ts";
+import { CHANGED_RETENTION_MS, type Data, type Way } from "../../../simulation/run/permissions/repertoire.ts";
+import { rulesFeature } from "../../../simulation/run/permissions/rules-feature.ts";
+import { CALL_MS, type Visitor } from "../../../simulation/run/permissions/visitor.ts";
+import { kafkaBatch, kafkaRecord } from "../../../support/kafka-records.ts";
 
 const TOPIC_RESOURCE = 2;
 const timeoutMs = CALL_MS;

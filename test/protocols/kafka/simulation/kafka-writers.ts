@@ -1,15 +1,15 @@
 /** Programs that write with Kafka producers. These choose partitions by their own metadata, and know no fences. */
-import { groupBy } from "../../../../src/base/algorithms/group-by.js";
-import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.js";
-import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.js";
-import { InitProducerIdClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/init-producer-id.js";
-import type { Sent, Terms } from "../../../simulation/checkers/ledger/sent.js";
-import { drawKey, happens, pace, type SocketRoleLife, sendInBursts } from "../../../simulation/run/stage/stage.js";
-import type { Packing } from "../../../support/kafka-records.js";
-import { historyOf, type Seen } from "./kafka-history.js";
-import { Sender } from "./sender.js";
-import { SimKafka } from "./sim-kafka.js";
-import { TRANSACTION_MS, Transactor } from "./transactor.js";
+import { groupBy } from "../../../../src/base/algorithms/group-by.ts";
+import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.ts";
+import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { InitProducerIdClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/init-producer-id.ts";
+import type { Sent, Terms } from "../../../simulation/checkers/ledger/sent.ts";
+import { drawKey, happens, pace, type SocketRoleLife, sendInBursts } from "../../../simulation/run/stage/stage.ts";
+import type { Packing } from "../../../support/kafka-records.ts";
+import { historyOf, type Seen } from "./kafka-history.ts";
+import { Sender } from "./sender.ts";
+import { SimKafka } from "./sim-kafka.ts";
+import { TRANSACTION_MS, Transactor } from "./transactor.ts";
 
 export interface ProducerOptions {
   readonly isIdempotent: boolean;

@@ -1,17 +1,17 @@
 /** The client's side of both group protocols. */
-import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.js";
-import { ConsumerGroupHeartbeatClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/consumer-group-heartbeat.js";
-import { HeartbeatClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/heartbeat.js";
-import { JoinGroupClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/join-group.js";
-import { LeaveGroupClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/leave-group.js";
-import { SyncGroupClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/sync-group.js";
+import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { ConsumerGroupHeartbeatClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/consumer-group-heartbeat.ts";
+import { HeartbeatClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/heartbeat.ts";
+import { JoinGroupClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/join-group.ts";
+import { LeaveGroupClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/leave-group.ts";
+import { SyncGroupClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/sync-group.ts";
 import {
   decodeAssignment,
   decodeSubscription,
   encodeAssignment,
   encodeSubscription,
-} from "../listener/consumer-protocol.js";
-import { errorCodeOf, REBALANCE_MS, type SimKafka } from "./sim-kafka.js";
+} from "../listener/consumer-protocol.ts";
+import { errorCodeOf, REBALANCE_MS, type SimKafka } from "./sim-kafka.ts";
 
 export const SESSION_MS = 6_000;
 const HEARTBEAT_MS = 700;

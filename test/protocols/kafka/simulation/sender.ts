@@ -1,10 +1,10 @@
-import { KafkaAttribute } from "../../../../src/base/records/kafka-batch.js";
-import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.js";
-import { ProduceClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/produce.js";
-import type { Sent } from "../../../simulation/checkers/ledger/sent.js";
-import { kafkaBatch, kafkaRecord, type Packing } from "../../../support/kafka-records.js";
-import { historyOf, type Seen } from "./kafka-history.js";
-import { BACKOFF_MS, isRetriable, type SimKafka } from "./sim-kafka.js";
+import { KafkaAttribute } from "../../../../src/base/records/kafka-batch.ts";
+import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { ProduceClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/produce.ts";
+import type { Sent } from "../../../simulation/checkers/ledger/sent.ts";
+import { kafkaBatch, kafkaRecord, type Packing } from "../../../support/kafka-records.ts";
+import { historyOf, type Seen } from "./kafka-history.ts";
+import { BACKOFF_MS, isRetriable, type SimKafka } from "./sim-kafka.ts";
 
 export interface ProducerId {
   readonly producerId: number;

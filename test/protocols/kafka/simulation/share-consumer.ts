@@ -1,14 +1,14 @@
 /** A share consumer with explicit acknowledgements, after `ShareConsumeRequestManager` of the Java client. */
-import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.js";
-import { IncrementalAlterConfigsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/incremental-alter-configs.js";
-import { ShareFetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/share-fetch.js";
-import { ShareGroupHeartbeatClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/share-group-heartbeat.js";
-import type { Reading } from "../../../simulation/checkers/ledger/reading.js";
-import { type Cast, happens, type SocketRoleLife, type Stage } from "../../../simulation/run/stage/stage.js";
-import { Type } from "../listener/share-groups/share-client.js";
-import { decode } from "./fetcher.js";
-import { historyOf, type Seen } from "./kafka-history.js";
-import { BACKOFF_MS, errorCodeOf, SimKafka } from "./sim-kafka.js";
+import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { IncrementalAlterConfigsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/incremental-alter-configs.ts";
+import { ShareFetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/share-fetch.ts";
+import { ShareGroupHeartbeatClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/share-group-heartbeat.ts";
+import type { Reading } from "../../../simulation/checkers/ledger/reading.ts";
+import { type Cast, happens, type SocketRoleLife, type Stage } from "../../../simulation/run/stage/stage.ts";
+import { Type } from "../listener/share-groups/share-client.ts";
+import { decode } from "./fetcher.ts";
+import { historyOf, type Seen } from "./kafka-history.ts";
+import { BACKOFF_MS, errorCodeOf, SimKafka } from "./sim-kafka.ts";
 
 const GROUP = "kafka-share";
 const LOCK_MS = 2_000;

@@ -1,16 +1,16 @@
-import { QuireError } from "../../../../src/base/errors.js";
-import type { ClientCodec } from "../../../../src/protocols/kafka/protocol/api-codec.js";
-import { ErrorCode, errorNameOf } from "../../../../src/protocols/kafka/protocol/error-codes.js";
-import { FindCoordinatorClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/find-coordinator.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import type { ClientCodec } from "../../../../src/protocols/kafka/protocol/api-codec.ts";
+import { ErrorCode, errorNameOf } from "../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { FindCoordinatorClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/find-coordinator.ts";
 import {
   MetadataClient,
   type MetadataResponse,
-} from "../../../../src/protocols/kafka/tools/wire-client/generated/metadata.js";
-import { KafkaBrokers } from "../../../../src/protocols/kafka/tools/wire-client/kafka-brokers.js";
-import { addressOf } from "../../../../src/protocols/kafka/tools/wire-client/kafka-cluster.js";
-import { errorOf } from "../../../../src/protocols/kafka/tools/wire-client/kafka-error.js";
-import type { SocketRoleLife, Stage } from "../../../simulation/run/stage/stage.js";
-import { historyOf } from "./kafka-history.js";
+} from "../../../../src/protocols/kafka/tools/wire-client/generated/metadata.ts";
+import { KafkaBrokers } from "../../../../src/protocols/kafka/tools/wire-client/kafka-brokers.ts";
+import { addressOf } from "../../../../src/protocols/kafka/tools/wire-client/kafka-cluster.ts";
+import { errorOf } from "../../../../src/protocols/kafka/tools/wire-client/kafka-error.ts";
+import type { SocketRoleLife, Stage } from "../../../simulation/run/stage/stage.ts";
+import { historyOf } from "./kafka-history.ts";
 
 export const BACKOFF_MS = 100;
 export const REBALANCE_MS = 10_000;

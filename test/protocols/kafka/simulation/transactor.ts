@@ -1,14 +1,14 @@
-import type { ClientCodec } from "../../../../src/protocols/kafka/protocol/api-codec.js";
-import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.js";
-import { AddOffsetsToTxnClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/add-offsets-to-txn.js";
-import { AddPartitionsToTxnClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/add-partitions-to-txn.js";
-import { ApiVersionsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/api-versions.js";
-import { EndTxnClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/end-txn.js";
-import { InitProducerIdClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/init-producer-id.js";
-import { ProduceClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/produce.js";
-import type { Seen } from "./kafka-history.js";
-import { type Outgoing, type ProducerId, Sender } from "./sender.js";
-import { errorCodeOf, type SimKafka } from "./sim-kafka.js";
+import type { ClientCodec } from "../../../../src/protocols/kafka/protocol/api-codec.ts";
+import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { AddOffsetsToTxnClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/add-offsets-to-txn.ts";
+import { AddPartitionsToTxnClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/add-partitions-to-txn.ts";
+import { ApiVersionsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/api-versions.ts";
+import { EndTxnClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/end-txn.ts";
+import { InitProducerIdClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/init-producer-id.ts";
+import { ProduceClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/produce.ts";
+import type { Seen } from "./kafka-history.ts";
+import { type Outgoing, type ProducerId, Sender } from "./sender.ts";
+import { errorCodeOf, type SimKafka } from "./sim-kafka.ts";
 
 export const TRANSACTION_MS = 3_000;
 /** `max.block.ms`. */

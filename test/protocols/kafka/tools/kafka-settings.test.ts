@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MIB } from "../../../../src/base/limits.js";
-import { settingsOfKafkaTopic } from "../../../../src/protocols/kafka/tools/mirror/kafka-settings.js";
-import { changedSettings, settingsAtLevel } from "../../../../src/tools/mirror/target-topic.js";
+import { MIB } from "../../../../src/base/limits.ts";
+import { settingsOfKafkaTopic } from "../../../../src/protocols/kafka/tools/mirror/kafka-settings.ts";
+import { changedSettings, settingsAtLevel } from "../../../../src/tools/mirror/target-topic.ts";
 
 const settingsOf = (configs: Record<string, string>) => settingsOfKafkaTopic(new Map(Object.entries(configs)));
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB } from "../../../../src/base/limits.js";
-import { kafkaSource } from "../../../../src/protocols/kafka/tools/mirror/kafka-source.js";
-import type { FetchRequest } from "../../../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
-import type { KafkaCluster } from "../../../../src/protocols/kafka/tools/wire-client/kafka-cluster.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { kafkaBatch, kafkaRecord } from "../../../support/kafka-records.js";
+import { KIB } from "../../../../src/base/limits.ts";
+import { kafkaSource } from "../../../../src/protocols/kafka/tools/mirror/kafka-source.ts";
+import type { FetchRequest } from "../../../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
+import type { KafkaCluster } from "../../../../src/protocols/kafka/tools/wire-client/kafka-cluster.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { kafkaBatch, kafkaRecord } from "../../../support/kafka-records.ts";
 
 /** Like Kafka, it cuts its answer off at the requested size, but not within the first batch. */
 function kafkaWith(count: number): KafkaCluster {

@@ -1,17 +1,17 @@
 // The tests of this folder share a process. Its young generation must not grow before those that measure memory.
-import "../../../fuzz/memory.js";
+import "../../../fuzz/memory.ts";
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { test } from "node:test";
 import { generate } from "mqtt-packet";
-import { QuireError } from "../../../../src/base/errors.js";
-import { freePorts } from "../../../../src/tools/local-cluster/free-ports.js";
-import { type Draw, drawFrom, mutate, pick } from "../../../fuzz/mutator.js";
-import { seeds } from "../../../fuzz/seeds.js";
-import { until } from "../../../support/until.js";
-import { conversation } from "../listener/codec/client-packets.js";
-import { ListenerScene } from "../listener/connection/listener-scene.js";
-import { publishPacket } from "../support/raw-client.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { freePorts } from "../../../../src/tools/local-cluster/free-ports.ts";
+import { type Draw, drawFrom, mutate, pick } from "../../../fuzz/mutator.ts";
+import { seeds } from "../../../fuzz/seeds.ts";
+import { until } from "../../../support/until.ts";
+import { conversation } from "../listener/codec/client-packets.ts";
+import { ListenerScene } from "../listener/connection/listener-scene.ts";
+import { publishPacket } from "../support/raw-client.ts";
 
 const CONNECTIONS_PER_SEED = 40;
 const TIGHT = { settings: { receiveMax: 2 }, limits: { unfinishedBytes: 100_000 } };

@@ -1,11 +1,11 @@
 /** The parsers of MQTT's packets and saved sessions. */
 
-import { QuireError } from "../../../../src/base/errors.js";
-import { MqttRefusal } from "../../../../src/protocols/mqtt/listener/reason-codes.js";
-import { checkPage } from "../../../../src/protocols/mqtt/state/sessions/backup/saved-rows.js";
-import type { Target } from "../../../fuzz/target.js";
-import { conversation, readAll } from "../listener/codec/client-packets.js";
-import { SAVED_ROWS } from "../support/saved-rows.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { MqttRefusal } from "../../../../src/protocols/mqtt/listener/reason-codes.ts";
+import { checkPage } from "../../../../src/protocols/mqtt/state/sessions/backup/saved-rows.ts";
+import type { Target } from "../../../fuzz/target.ts";
+import { conversation, readAll } from "../listener/codec/client-packets.ts";
+import { SAVED_ROWS } from "../support/saved-rows.ts";
 
 function target(name: string, valid: readonly Buffer[], before: readonly Buffer[]): Target {
   function parse(bytes: Buffer): unknown {

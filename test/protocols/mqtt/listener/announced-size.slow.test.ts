@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { generate } from "mqtt-packet";
-import { MIB } from "../../../../src/base/limits.js";
-import { MqttScenario, persistent } from "../support/mqtt-scenario.js";
-import { type PublishOptions, publishPacket, type RawClient } from "../support/raw-client.js";
+import { MIB } from "../../../../src/base/limits.ts";
+import { MqttScenario, persistent } from "../support/mqtt-scenario.ts";
+import { type PublishOptions, publishPacket, type RawClient } from "../support/raw-client.ts";
 
 const ALL_PROPERTIES: PublishOptions = {
   ...{ qos: 1, messageId: 1, retain: true },

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { generate } from "mqtt-packet";
-import { MqttScenario } from "../support/mqtt-scenario.js";
-import { connectPacket, type RawClient } from "../support/raw-client.js";
+import { MqttScenario } from "../support/mqtt-scenario.ts";
+import { connectPacket, type RawClient } from "../support/raw-client.ts";
 
 const STATE = "$SYS/broker/connection/site/state";
 

@@ -1,8 +1,8 @@
 /** All names share one partition, so a later message proves that an earlier one was withheld. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { sharedCluster, uniqueName } from "../support/mqtt-cluster.js";
-import type { ConnectOptions } from "../support/raw-client.js";
+import { sharedCluster, uniqueName } from "../support/mqtt-cluster.ts";
+import type { ConnectOptions } from "../support/raw-client.ts";
 
 const cluster = sharedCluster({
   brokers: 1,

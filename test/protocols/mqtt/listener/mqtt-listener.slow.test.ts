@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { connect } from "node:tls";
 import { connectAsync } from "mqtt";
-import { splitAddress } from "../../../../src/base/address.js";
-import { ContractCluster } from "../../../support/contract-cluster.js";
-import { RawClient } from "../support/raw-client.js";
+import { splitAddress } from "../../../../src/base/address.ts";
+import { ContractCluster } from "../../../support/contract-cluster.ts";
+import { RawClient } from "../support/raw-client.ts";
 
 test("one port serves TLS and secure WebSocket with certificates and any ALPN name, and an administrator's close sends the will", async (t) => {
   await using cluster = await ContractCluster.start();

@@ -4,11 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { splitAddress } from "../../../../src/base/address.js";
-import type { AccessRule } from "../../../../src/client/index.js";
-import { connectTls, foreign, ours, pemOf } from "../../../wire/tls/tls-fixture.js";
-import { sharedCluster, uniqueName } from "../support/mqtt-cluster.js";
-import { type ConnectOptions, RawClient } from "../support/raw-client.js";
+import { splitAddress } from "../../../../src/base/address.ts";
+import type { AccessRule } from "../../../../src/client/index.ts";
+import { connectTls, foreign, ours, pemOf } from "../../../wire/tls/tls-fixture.ts";
+import { sharedCluster, uniqueName } from "../support/mqtt-cluster.ts";
+import { type ConnectOptions, RawClient } from "../support/raw-client.ts";
 
 const NOT_AUTHORIZED = 0x87;
 /** The code in SUBACK, for both versions. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MqttScenario } from "../support/mqtt-scenario.js";
+import { MqttScenario } from "../support/mqtt-scenario.ts";
 
 const willOf = (topic: string, bytes = 1) =>
   ({ will: { topic, payload: Buffer.alloc(bytes), qos: 1, retain: false } }) as const;

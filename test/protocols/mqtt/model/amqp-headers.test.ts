@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hasAmqpContent } from "../../../../src/protocols/mqtt/model/amqp-headers.js";
+import { hasAmqpContent } from "../../../../src/protocols/mqtt/model/amqp-headers.ts";
 
 test("a table of types has no content of its own only if it is complete, and each field has a header", () => {
   const fields = ["\x01at\x01", "\x01bD\x01\0\0\0\x07", "\x01cF\0\0\0\x03\x01xV", "\x01dV"];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { resolve } from "../../../../src/node/settings.js";
+import { resolve } from "../../../../src/node/settings.ts";
 
 test("an anonymous user that cannot work is refused with a remedy", () => {
   const tls = { certFile: "broker.crt", keyFile: "broker.key", caFile: "ca.crt" };

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { limits } from "../../../../src/base/limits.js";
-import type { Message, UserProperty } from "../../../../src/protocols/mqtt/model/message.js";
+import { limits } from "../../../../src/base/limits.ts";
+import type { Message, UserProperty } from "../../../../src/protocols/mqtt/model/message.ts";
 import {
   bytesOfRecord,
   messageOfRecord,
   recordOfMessage,
-} from "../../../../src/protocols/mqtt/model/message-record.js";
-import { encodeRecords } from "../../../../src/server/routing/encode-batch.js";
+} from "../../../../src/protocols/mqtt/model/message-record.ts";
+import { encodeRecords } from "../../../../src/server/routing/encode-batch.ts";
 
 const many = Array.from({ length: 300 }, (_, at): UserProperty => [`n${at % 7}`, at % 5 === 0 ? "" : `é${at}`]);
 const forged: UserProperty[] = [

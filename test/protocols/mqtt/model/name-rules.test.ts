@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { covers, overlap } from "../../../../src/protocols/mqtt/model/names.js";
-import { allowsName, allowsPartOf, deniesPartOf, placeholdersOf } from "../../../../src/server/security/name-rules.js";
-import { allow, deny } from "../../../server/security/name-rule-examples.js";
+import { covers, overlap } from "../../../../src/protocols/mqtt/model/names.ts";
+import { allowsName, allowsPartOf, deniesPartOf, placeholdersOf } from "../../../../src/server/security/name-rules.ts";
+import { allow, deny } from "../../../server/security/name-rule-examples.ts";
 
 test("rules match like filters, for all pairs of up to three levels", () => {
   const longer = (stems: string[]): string[] =>

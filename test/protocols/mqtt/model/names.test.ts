@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FilterTree } from "../../../../src/protocols/mqtt/model/filter-tree.js";
-import { covers, filterProblem, overlap, sizeProblem } from "../../../../src/protocols/mqtt/model/names.js";
+import { FilterTree } from "../../../../src/protocols/mqtt/model/filter-tree.ts";
+import { covers, filterProblem, overlap, sizeProblem } from "../../../../src/protocols/mqtt/model/names.ts";
 
 const textsOf = (levels: readonly string[], depth: number): string[] =>
   depth === 0

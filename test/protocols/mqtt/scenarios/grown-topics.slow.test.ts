@@ -1,16 +1,16 @@
 /** Devices whose mapped topic grows with `keepOrder`, while a service sends them keyed records. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.js";
-import { CoordinatorState } from "../../../../src/protocols/mqtt/state/sessions/coordinator-state.js";
-import { decodeTables, encodeTables } from "../../../../src/protocols/mqtt/state/sessions/tables-snapshot.js";
-import { callUnary } from "../../../../src/wire/call.js";
-import { produceService, transactionService } from "../../../../src/wire/services.js";
-import { numbers, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { keyIn } from "../../../support/grown-topic.js";
-import { mqttStateOf } from "../simulation/broker-states.js";
-import { prepareMqtt } from "../simulation/prepare-mqtt.js";
-import { MqttScenario, persistent } from "../support/mqtt-scenario.js";
+import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.ts";
+import { CoordinatorState } from "../../../../src/protocols/mqtt/state/sessions/coordinator-state.ts";
+import { decodeTables, encodeTables } from "../../../../src/protocols/mqtt/state/sessions/tables-snapshot.ts";
+import { callUnary } from "../../../../src/wire/call.ts";
+import { produceService, transactionService } from "../../../../src/wire/services.ts";
+import { numbers, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { keyIn } from "../../../support/grown-topic.ts";
+import { mqttStateOf } from "../simulation/broker-states.ts";
+import { prepareMqtt } from "../simulation/prepare-mqtt.ts";
+import { MqttScenario, persistent } from "../support/mqtt-scenario.ts";
 
 /** It moves from partition 0 to 1, and then to 3. */
 const key = keyIn(3, 4);

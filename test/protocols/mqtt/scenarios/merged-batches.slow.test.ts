@@ -1,8 +1,8 @@
 import { test } from "node:test";
-import { assertMerged } from "../../../simulation/scenarios/merged-batches.js";
-import { Scenario } from "../../../simulation/scenarios/scenario.js";
-import { prepareMqtt } from "../simulation/prepare-mqtt.js";
-import { RawClient as MqttClient } from "../support/raw-client.js";
+import { assertMerged } from "../../../simulation/scenarios/merged-batches.ts";
+import { Scenario } from "../../../simulation/scenarios/scenario.ts";
+import { prepareMqtt } from "../simulation/prepare-mqtt.ts";
+import { RawClient as MqttClient } from "../support/raw-client.ts";
 
 test("the messages of mqtt clients at several brokers share entries", () =>
   Scenario.run(

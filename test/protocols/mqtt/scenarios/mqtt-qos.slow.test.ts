@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { ALL_NAMES } from "../simulation/device.js";
-import { testEveryStep } from "./mqtt-stage.js";
+import { ALL_NAMES } from "../simulation/device.ts";
+import { testEveryStep } from "./mqtt-stage.ts";
 
 for (const [qos, promise, strides] of [
   [1, "at least once", { kill: 29, "cut off": 53 }],

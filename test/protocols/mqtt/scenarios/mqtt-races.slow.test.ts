@@ -1,14 +1,14 @@
 /** Each test holds one moment of an exchange open, which a stride of steps could miss. */
 import assert from "node:assert/strict";
-import { findState } from "../../../../src/core/broker/partition/partition-state.js";
-import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.js";
-import { CoordinatorState } from "../../../../src/protocols/mqtt/state/sessions/coordinator-state.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { MINUTE_MS, numbers, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { ALL_NAMES } from "../simulation/device.js";
-import { persistent } from "../support/mqtt-scenario.js";
-import { connectPacket } from "../support/raw-client.js";
-import { type MqttStage, testOnStage } from "./mqtt-stage.js";
+import { findState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.ts";
+import { CoordinatorState } from "../../../../src/protocols/mqtt/state/sessions/coordinator-state.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { MINUTE_MS, numbers, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { ALL_NAMES } from "../simulation/device.ts";
+import { persistent } from "../support/mqtt-scenario.ts";
+import { connectPacket } from "../support/raw-client.ts";
+import { type MqttStage, testOnStage } from "./mqtt-stage.ts";
 
 const subscribes = { filter: ALL_NAMES, qos: 2 } as const;
 

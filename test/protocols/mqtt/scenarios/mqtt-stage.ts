@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MQTT_TOPIC } from "../../../../src/base/topics/coordinator-topic.js";
-import { coordinatorOf } from "../../../../src/protocols/mqtt/service/coordinator-notes.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { stateComparer } from "../../../simulation/run/state-comparer.js";
+import { MQTT_TOPIC } from "../../../../src/base/topics/coordinator-topic.ts";
+import { coordinatorOf } from "../../../../src/protocols/mqtt/service/coordinator-notes.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { stateComparer } from "../../../simulation/run/state-comparer.ts";
 import {
   atEveryStep,
   type EveryStepOptions,
   runWithFault,
   type StepFault,
   type StepRun,
-} from "../../../simulation/scenarios/every-step.js";
-import { MINUTE_MS, numbers, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { leftovers, mqttStateOf } from "../simulation/broker-states.js";
-import { ALL_NAMES, Device, type DevicePlan } from "../simulation/device.js";
-import { MessageLedger } from "../simulation/message-ledger.js";
-import { prepareMqtt } from "../simulation/prepare-mqtt.js";
-import { RawClient } from "../support/raw-client.js";
+} from "../../../simulation/scenarios/every-step.ts";
+import { MINUTE_MS, numbers, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { leftovers, mqttStateOf } from "../simulation/broker-states.ts";
+import { ALL_NAMES, Device, type DevicePlan } from "../simulation/device.ts";
+import { MessageLedger } from "../simulation/message-ledger.ts";
+import { prepareMqtt } from "../simulation/prepare-mqtt.ts";
+import { RawClient } from "../support/raw-client.ts";
 
 /** Shorter than a cut, so that a device has moved on when its former host returns. */
 const PATIENCE_MS = 3 * SECOND_MS;

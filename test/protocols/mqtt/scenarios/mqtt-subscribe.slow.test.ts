@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { ALL_NAMES } from "../simulation/device.js";
-import { testEveryStep } from "./mqtt-stage.js";
+import { ALL_NAMES } from "../simulation/device.ts";
+import { testEveryStep } from "./mqtt-stage.ts";
 
 testEveryStep(
   "retained and live messages join without a gap or a reversal",

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.js";
-import { MINUTE_MS, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { ALL_NAMES } from "../simulation/device.js";
-import { testEveryStep } from "./mqtt-stage.js";
+import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.ts";
+import { MINUTE_MS, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { ALL_NAMES } from "../simulation/device.ts";
+import { testEveryStep } from "./mqtt-stage.ts";
 
 const subscribes = { filter: ALL_NAMES, qos: 2 } as const;
 

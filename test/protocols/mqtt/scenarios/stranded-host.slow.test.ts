@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { cutOff } from "../../../simulation/scenarios/cut-off.js";
-import { assertBetween, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { Closed, RawClient } from "../support/raw-client.js";
+import { cutOff } from "../../../simulation/scenarios/cut-off.ts";
+import { assertBetween, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { Closed, RawClient } from "../support/raw-client.ts";
 
 test("a broker that has long been cut off ends a CONNECT within a second", () =>
   Scenario.run(

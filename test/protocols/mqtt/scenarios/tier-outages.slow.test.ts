@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { numbers } from "../../../simulation/scenarios/scenario.js";
-import { beginOutage, LARGE } from "../../../simulation/scenarios/tier-outage.js";
-import { onTierStage } from "../../../simulation/scenarios/tier-stage.js";
-import { MqttScenario, persistent } from "../support/mqtt-scenario.js";
+import { numbers } from "../../../simulation/scenarios/scenario.ts";
+import { beginOutage, LARGE } from "../../../simulation/scenarios/tier-outage.ts";
+import { onTierStage } from "../../../simulation/scenarios/tier-stage.ts";
+import { MqttScenario, persistent } from "../support/mqtt-scenario.ts";
 
 test("during an outage, a new MQTT subscription gets live messages from a new leader, and old messages wait", () =>
   onTierStage(

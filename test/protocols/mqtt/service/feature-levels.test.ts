@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ownCall } from "../../../../src/base/call-context.js";
-import { Publisher } from "../../../../src/protocols/mqtt/service/host/publisher.js";
-import type { HostParts, SessionParts } from "../../../../src/protocols/mqtt/service/host/session-parts.js";
-import { SubscriptionRoom } from "../../../../src/protocols/mqtt/service/host/subscription-room.js";
-import { importUsers } from "../../../../src/protocols/mqtt/service/import-users.js";
-import { setMappings } from "../../../../src/protocols/mqtt/service/mappings/change-mappings.js";
-import type { MqttRouting } from "../../../../src/protocols/mqtt/service/mqtt-routing.js";
+import { ownCall } from "../../../../src/base/call-context.ts";
+import { Publisher } from "../../../../src/protocols/mqtt/service/host/publisher.ts";
+import type { HostParts, SessionParts } from "../../../../src/protocols/mqtt/service/host/session-parts.ts";
+import { SubscriptionRoom } from "../../../../src/protocols/mqtt/service/host/subscription-room.ts";
+import { importUsers } from "../../../../src/protocols/mqtt/service/import-users.ts";
+import { setMappings } from "../../../../src/protocols/mqtt/service/mappings/change-mappings.ts";
+import type { MqttRouting } from "../../../../src/protocols/mqtt/service/mqtt-routing.ts";
 
 const routingAt = (featureLevel: number) =>
   ({ view: { featureLevel }, mqtt: { mappings: { catchUp: async () => {} } } }) as MqttRouting;

@@ -1,10 +1,10 @@
 /** The trouble of one batch or one partition stays there. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { offerKafkaBatch } from "../../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
-import { kafkaBatch, kafkaRecord } from "../../../support/kafka-records.js";
-import { MqttScenario, persistent } from "../support/mqtt-scenario.js";
-import { publishPacket } from "../support/raw-client.js";
+import { offerKafkaBatch } from "../../../../src/protocols/kafka/listener/records/offer-kafka-batch.ts";
+import { kafkaBatch, kafkaRecord } from "../../../support/kafka-records.ts";
+import { MqttScenario, persistent } from "../support/mqtt-scenario.ts";
+import { publishPacket } from "../support/raw-client.ts";
 
 /** Maps `frail/#` to a topic with one replica. Returns the node ids, beginning with that of the replica. */
 async function mapFrail({ client: { quire }, scenario }: MqttScenario): Promise<[number, number, number]> {

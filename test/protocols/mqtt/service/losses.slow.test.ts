@@ -1,11 +1,11 @@
 /** Each way in which an acknowledged message can miss a subscriber is counted. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { mappingLimits } from "../../../../src/protocols/mqtt/model/mapping.js";
-import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.js";
-import { numbers } from "../../../simulation/scenarios/scenario.js";
-import { MqttScenario, persistent } from "../support/mqtt-scenario.js";
-import type { ConnectOptions } from "../support/raw-client.js";
+import { mappingLimits } from "../../../../src/protocols/mqtt/model/mapping.ts";
+import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.ts";
+import { numbers } from "../../../simulation/scenarios/scenario.ts";
+import { MqttScenario, persistent } from "../support/mqtt-scenario.ts";
+import type { ConnectOptions } from "../support/raw-client.ts";
 
 async function subscribeAndLeave(mqtt: MqttScenario, options: ConnectOptions, filter: string): Promise<void> {
   const client = await mqtt.raw(2, options);

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { MqttReport } from "../../../../src/protocols/mqtt/model/losses.js";
-import { DroppedMessages } from "../../../../src/protocols/mqtt/service/dropped-messages.js";
-import { mqttProblems } from "../../../../src/protocols/mqtt/service/mqtt-problems.js";
-import type { MqttRouting } from "../../../../src/protocols/mqtt/service/mqtt-routing.js";
-import { ObservedCluster } from "../../../server/statistics/problems/observed-cluster.js";
+import type { MqttReport } from "../../../../src/protocols/mqtt/model/losses.ts";
+import { DroppedMessages } from "../../../../src/protocols/mqtt/service/dropped-messages.ts";
+import { mqttProblems } from "../../../../src/protocols/mqtt/service/mqtt-problems.ts";
+import type { MqttRouting } from "../../../../src/protocols/mqtt/service/mqtt-routing.ts";
+import { ObservedCluster } from "../../../server/statistics/problems/observed-cluster.ts";
 
 const problemsOf = (cluster: ObservedCluster): string[] => cluster.after(1).map(({ summary }) => summary);
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { limits } from "../../../../src/base/limits.js";
-import { blockedReaderLines, securityWarnings } from "../../../../src/cli/status/security-warnings.js";
-import { text } from "../../../../src/client/index.js";
-import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.js";
-import { callUnary } from "../../../../src/wire/call.js";
-import { produceService, transactionService } from "../../../../src/wire/services.js";
-import { MqttScenario, persistent } from "../support/mqtt-scenario.js";
+import { limits } from "../../../../src/base/limits.ts";
+import { blockedReaderLines, securityWarnings } from "../../../../src/cli/status/security-warnings.ts";
+import { text } from "../../../../src/client/index.ts";
+import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.ts";
+import { callUnary } from "../../../../src/wire/call.ts";
+import { produceService, transactionService } from "../../../../src/wire/services.ts";
+import { MqttScenario, persistent } from "../support/mqtt-scenario.ts";
 
 test("a name with a line break is refused from a device, and skipped if it is stored", () =>
   MqttScenario.run(async (mqtt) => {

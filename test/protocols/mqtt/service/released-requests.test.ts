@@ -1,6 +1,6 @@
 import { test } from "node:test";
-import { defineMqttControllerCalls } from "../../../../src/protocols/mqtt/service/controller-calls.js";
-import { checkPeerTable } from "../../../support/peer-table.js";
+import { defineMqttControllerCalls } from "../../../../src/protocols/mqtt/service/controller-calls.ts";
+import { checkPeerTable } from "../../../support/peer-table.ts";
 
 test("MQTT's requests to the controller keep their JSON, route, feature level and permissions", () =>
   checkPeerTable(

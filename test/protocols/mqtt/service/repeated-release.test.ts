@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MqttScenario, persistent } from "../support/mqtt-scenario.js";
+import { MqttScenario, persistent } from "../support/mqtt-scenario.ts";
 
 test("a client that has missed its PUBCOMP gets a successful one from the next broker", () =>
   MqttScenario.run(async (mqtt) => {

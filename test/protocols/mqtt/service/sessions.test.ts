@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { numbers } from "../../../simulation/scenarios/scenario.js";
-import { MqttScenario, persistent } from "../support/mqtt-scenario.js";
-import { connectPacket } from "../support/raw-client.js";
+import { numbers } from "../../../simulation/scenarios/scenario.ts";
+import { MqttScenario, persistent } from "../support/mqtt-scenario.ts";
+import { connectPacket } from "../support/raw-client.ts";
 
 test("a session continues on another broker with its backlog, retained messages and shared subscription", () =>
   MqttScenario.run(async (mqtt) => {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.js";
-import { Coordinators } from "../../../../src/protocols/mqtt/service/coordinator/coordinators.js";
-import { coordinatorOf } from "../../../../src/protocols/mqtt/service/coordinator-notes.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { MqttScenario, persistent } from "../support/mqtt-scenario.js";
-import { Closed, type RawClient } from "../support/raw-client.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.ts";
+import { Coordinators } from "../../../../src/protocols/mqtt/service/coordinator/coordinators.ts";
+import { coordinatorOf } from "../../../../src/protocols/mqtt/service/coordinator-notes.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { MqttScenario, persistent } from "../support/mqtt-scenario.ts";
+import { Closed, type RawClient } from "../support/raw-client.ts";
 
 const willOf = (payload: string, retain = true) =>
   ({ will: { topic: "box/state", payload: Buffer.from(payload), qos: 1, retain } }) as const;
@@ -132,7 +132,7 @@ test("no online is stored while a coordinator with a former will is out of reach
     const down = coordinatorOf(mqtt.broker(1).routing?.view ?? assert.fail("the broker runs"), "first boot");
     const { at } = Coordinators.prototype;
     const outage = t.mock.method(Coordinators.prototype, "at", function (this: Coordinators, id: typeof down) {
-      if (id === down && new Error().stack?.includes("will-order.js")) throw new QuireError("NOT_READY", "no quorum");
+      if (id === down && new Error().stack?.includes("will-order.ts")) throw new QuireError("NOT_READY", "no quorum");
       return at.call(this, id);
     });
     const device = await mqtt.raw(2, { clientId: "second boot", ...willOf("offline") });

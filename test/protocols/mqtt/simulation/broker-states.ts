@@ -1,9 +1,9 @@
 /** Looks into the MQTT state of the running brokers. */
 
-import { findState } from "../../../../src/core/broker/partition/partition-state.js";
-import { RetainedState } from "../../../../src/protocols/mqtt/state/retained/retained-state.js";
-import { CoordinatorState } from "../../../../src/protocols/mqtt/state/sessions/coordinator-state.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
+import { findState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { RetainedState } from "../../../../src/protocols/mqtt/state/retained/retained-state.ts";
+import { CoordinatorState } from "../../../../src/protocols/mqtt/state/sessions/coordinator-state.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
 
 export const mqttStateOf = (replica: Parameters<typeof findState>[0]) =>
   findState(replica, CoordinatorState) ?? findState(replica, RetainedState);

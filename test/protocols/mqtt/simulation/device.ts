@@ -1,12 +1,12 @@
 import type { Duplex } from "node:stream";
 import type { IPublishPacket, Packet } from "mqtt-packet";
-import type { Timer } from "../../../../src/base/ports.js";
-import type { Qos } from "../../../../src/protocols/mqtt/model/message.js";
-import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
-import type { Complain } from "../../../simulation/checkers/violation.js";
-import { connectPacket, type PacketOf, publishPacket, RawClient } from "../support/raw-client.js";
-import { Inbox } from "./inbox.js";
-import type { Content, MessageLedger, Published, Subscribed } from "./message-ledger.js";
+import type { Timer } from "../../../../src/base/ports.ts";
+import type { Qos } from "../../../../src/protocols/mqtt/model/message.ts";
+import type { SimProcess } from "../../../../src/testing/kernel/sim-process.ts";
+import type { Complain } from "../../../simulation/checkers/violation.ts";
+import { connectPacket, type PacketOf, publishPacket, RawClient } from "../support/raw-client.ts";
+import { Inbox } from "./inbox.ts";
+import type { Content, MessageLedger, Published, Subscribed } from "./message-ledger.ts";
 
 export const ALL_NAMES = "data/#";
 

@@ -1,5 +1,5 @@
 import type { IPublishPacket } from "mqtt-packet";
-import type { Complain } from "../../../simulation/checkers/violation.js";
+import type { Complain } from "../../../simulation/checkers/violation.ts";
 
 interface Received {
   readonly payload: string;

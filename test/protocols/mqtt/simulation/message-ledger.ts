@@ -1,5 +1,5 @@
-import type { Qos } from "../../../../src/protocols/mqtt/model/message.js";
-import type { Complain } from "../../../simulation/checkers/violation.js";
+import type { Qos } from "../../../../src/protocols/mqtt/model/message.ts";
+import type { Complain } from "../../../simulation/checkers/violation.ts";
 
 export interface Content {
   readonly name: string;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { publishPacket } from "../support/raw-client.js";
-import { Inbox } from "./inbox.js";
-import { MessageLedger } from "./message-ledger.js";
+import { publishPacket } from "../support/raw-client.ts";
+import { Inbox } from "./inbox.ts";
+import { MessageLedger } from "./message-ledger.ts";
 
 const complain = (invariant: string): never => assert.fail(invariant);
 

@@ -1,8 +1,8 @@
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import { Violation } from "../../../simulation/checkers/violation.js";
-import { moveLeader } from "../../../simulation/run/move-leader.js";
-import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
-import { type ClientLife, SimClient, type SocketLife } from "../../../simulation/run/sim-client.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import { Violation } from "../../../simulation/checkers/violation.ts";
+import { moveLeader } from "../../../simulation/run/move-leader.ts";
+import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.ts";
+import { type ClientLife, SimClient, type SocketLife } from "../../../simulation/run/sim-client.ts";
 import {
   coreOf,
   type Ending,
@@ -10,16 +10,16 @@ import {
   type Goal,
   type ProtocolClients,
   type Surroundings,
-} from "../../../simulation/run/simulated-protocol.js";
-import { stateComparer } from "../../../simulation/run/state-comparer.js";
-import type { Tally } from "../../../simulation/run/tally.js";
-import { Closed, RawClient } from "../support/raw-client.js";
-import { leftovers, mqttStateOf } from "./broker-states.js";
-import { Device } from "./device.js";
-import { MessageLedger } from "./message-ledger.js";
-import { MAPPED, type MqttPlan } from "./mqtt-plan.js";
-import { prepareMqtt } from "./prepare-mqtt.js";
-import { RebootingDevice } from "./rebooting-device.js";
+} from "../../../simulation/run/simulated-protocol.ts";
+import { stateComparer } from "../../../simulation/run/state-comparer.ts";
+import type { Tally } from "../../../simulation/run/tally.ts";
+import { Closed, RawClient } from "../support/raw-client.ts";
+import { leftovers, mqttStateOf } from "./broker-states.ts";
+import { Device } from "./device.ts";
+import { MessageLedger } from "./message-ledger.ts";
+import { MAPPED, type MqttPlan } from "./mqtt-plan.ts";
+import { prepareMqtt } from "./prepare-mqtt.ts";
+import { RebootingDevice } from "./rebooting-device.ts";
 
 interface MqttClientsOptions extends Surroundings {
   readonly plan: MqttPlan;

@@ -1,8 +1,8 @@
-import type { Feature } from "../../../simulation/run/mix/feature.js";
-import { guest } from "../../../simulation/run/mix/guest.js";
-import { mqttSimulation } from "./mqtt-simulation.js";
-import { retainedMessages } from "./shared-retained.js";
-import { cleanSessions, persistentSessions, publisher } from "./shared-topic.js";
+import type { Feature } from "../../../simulation/run/mix/feature.ts";
+import { guest } from "../../../simulation/run/mix/guest.ts";
+import { mqttSimulation } from "./mqtt-simulation.ts";
+import { retainedMessages } from "./shared-retained.ts";
+import { cleanSessions, persistentSessions, publisher } from "./shared-topic.ts";
 
 const listeners = ["mqtt"];
 

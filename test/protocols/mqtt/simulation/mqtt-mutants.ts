@@ -1,11 +1,11 @@
 /** The numbers are those of the invariants in src/protocols/mqtt/service/README.md. */
-import { inMix, leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.js";
+import { inMix, leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.ts";
 
 const mutant = mutantsOf("mqtt");
 const inFolder =
   (folder: string) =>
   (name: string, file: string, find: string, replace: string): Mutant =>
-    mutant(`mqtt ${name}`, [`${folder}/${file}.js`, find, replace]);
+    mutant(`mqtt ${name}`, [`${folder}/${file}.ts`, find, replace]);
 const inHost = inFolder("protocols/mqtt/service/host");
 const inCoordinator = inFolder("protocols/mqtt/service/coordinator");
 const inState = inFolder("protocols/mqtt/state/sessions");

@@ -1,6 +1,6 @@
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { Plan, TopicPlan } from "../../../simulation/run/plan.js";
-import { ALL_NAMES, type DevicePlan } from "./device.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { Plan, TopicPlan } from "../../../simulation/run/plan.ts";
+import { ALL_NAMES, type DevicePlan } from "./device.ts";
 
 export interface MqttPlan {
   /** Those with a will publish. */

@@ -1,10 +1,10 @@
 /** An MQTT topic behind a denial, and the ways of devices and of the console. */
-import { mqttRoutes } from "../../../../src/protocols/mqtt/tools/mqtt-routes.js";
-import { type Data, NO_NAMES, type Trial, type Way } from "../../../simulation/run/permissions/repertoire.js";
-import { rulesFeature } from "../../../simulation/run/permissions/rules-feature.js";
-import { socketOf, type Visitor } from "../../../simulation/run/permissions/visitor.js";
-import { type ConnectOptions, RawClient } from "../support/raw-client.js";
-import { prepareMqtt } from "./prepare-mqtt.js";
+import { mqttRoutes } from "../../../../src/protocols/mqtt/tools/mqtt-routes.ts";
+import { type Data, NO_NAMES, type Trial, type Way } from "../../../simulation/run/permissions/repertoire.ts";
+import { rulesFeature } from "../../../simulation/run/permissions/rules-feature.ts";
+import { socketOf, type Visitor } from "../../../simulation/run/permissions/visitor.ts";
+import { type ConnectOptions, RawClient } from "../support/raw-client.ts";
+import { prepareMqtt } from "./prepare-mqtt.ts";
 
 export const GUARDED = { filter: "guarded/#", topic: "guarded", partitions: 1 };
 const PORT = 1883;

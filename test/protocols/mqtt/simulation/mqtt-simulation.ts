@@ -1,7 +1,7 @@
-import { DEFAULT_MQTT_TOPIC } from "../../../../src/protocols/mqtt/model/mapping.js";
-import type { ProtocolPlan, SimulatedProtocol } from "../../../simulation/run/simulated-protocol.js";
-import { MqttClients } from "./mqtt-clients.js";
-import { MAPPED, withMqtt } from "./mqtt-plan.js";
+import { DEFAULT_MQTT_TOPIC } from "../../../../src/protocols/mqtt/model/mapping.ts";
+import type { ProtocolPlan, SimulatedProtocol } from "../../../simulation/run/simulated-protocol.ts";
+import { MqttClients } from "./mqtt-clients.ts";
+import { MAPPED, withMqtt } from "./mqtt-plan.ts";
 
 const name = "mqtt";
 

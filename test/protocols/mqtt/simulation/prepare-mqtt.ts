@@ -1,11 +1,11 @@
-import { countdown, ownCall } from "../../../../src/base/call-context.js";
-import { QuireError } from "../../../../src/base/errors.js";
-import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
-import { MQTT_TOPIC } from "../../../../src/base/topics/coordinator-topic.js";
-import { setMappings } from "../../../../src/protocols/mqtt/service/mappings/change-mappings.js";
-import type { MappingsChange } from "../../../../src/protocols/mqtt/state/mappings/mqtt-info.js";
-import { mqttOf } from "../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
+import { countdown, ownCall } from "../../../../src/base/call-context.ts";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { METADATA_REPLICA_SET } from "../../../../src/base/ids.ts";
+import { MQTT_TOPIC } from "../../../../src/base/topics/coordinator-topic.ts";
+import { setMappings } from "../../../../src/protocols/mqtt/service/mappings/change-mappings.ts";
+import type { MappingsChange } from "../../../../src/protocols/mqtt/state/mappings/mqtt-info.ts";
+import { mqttOf } from "../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
 
 type Mapping = MappingsChange["mappings"][number];
 

@@ -1,10 +1,10 @@
 import type { Duplex } from "node:stream";
-import { DEFAULT_MQTT_TOPIC } from "../../../../src/protocols/mqtt/model/mapping.js";
-import { MqttHeader } from "../../../../src/protocols/mqtt/model/message-record.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { ClientLife, SocketLife } from "../../../simulation/run/sim-client.js";
-import { Closed, RawClient } from "../support/raw-client.js";
-import type { MessageLedger } from "./message-ledger.js";
+import { DEFAULT_MQTT_TOPIC } from "../../../../src/protocols/mqtt/model/mapping.ts";
+import { MqttHeader } from "../../../../src/protocols/mqtt/model/message-record.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { ClientLife, SocketLife } from "../../../simulation/run/sim-client.ts";
+import { Closed, RawClient } from "../support/raw-client.ts";
+import type { MessageLedger } from "./message-ledger.ts";
 
 /** Outside `ALL_NAMES`. */
 const NAME = "state/box";

@@ -1,6 +1,6 @@
 /** Retained messages that a service writes to the shared topic, as keyed records. */
-import type { Sent } from "../../../simulation/checkers/ledger/sent.js";
-import type { FeatureContext } from "../../../simulation/run/mix/feature.js";
+import type { Sent } from "../../../simulation/checkers/ledger/sent.ts";
+import type { FeatureContext } from "../../../simulation/run/mix/feature.ts";
 import {
   type Cast,
   complainOf,
@@ -10,8 +10,8 @@ import {
   pace,
   type RoleLife,
   type Stage,
-} from "../../../simulation/run/stage/stage.js";
-import { drawDevice, MAPPED_KEYS, mapSharedTopic, SharedDevice } from "./shared-topic.js";
+} from "../../../simulation/run/stage/stage.ts";
+import { drawDevice, MAPPED_KEYS, mapSharedTopic, SharedDevice } from "./shared-topic.ts";
 
 const headers = { "mqtt-retain": "true" };
 

@@ -1,7 +1,7 @@
 /** The MQTT devices of the shared topic in a mixed run. Its keys are their MQTT topics. */
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { Guarantee, Reading } from "../../../simulation/checkers/ledger/reading.js";
-import type { FeatureContext } from "../../../simulation/run/mix/feature.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { Guarantee, Reading } from "../../../simulation/checkers/ledger/reading.ts";
+import type { FeatureContext } from "../../../simulation/run/mix/feature.ts";
 import {
   type Cast,
   complainOf,
@@ -13,10 +13,10 @@ import {
   type Role,
   type RoleLife,
   type Stage,
-} from "../../../simulation/run/stage/stage.js";
-import { Device, type DevicePlan } from "./device.js";
-import { type Arrival, MessageLedger, type Published, type Subscribed } from "./message-ledger.js";
-import { prepareMqtt } from "./prepare-mqtt.js";
+} from "../../../simulation/run/stage/stage.ts";
+import { Device, type DevicePlan } from "./device.ts";
+import { type Arrival, MessageLedger, type Published, type Subscribed } from "./message-ledger.ts";
+import { prepareMqtt } from "./prepare-mqtt.ts";
 
 /** Matches the keys of one level. */
 export const MAPPED_KEYS = "+";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import type { DropReason } from "../../../../src/protocols/mqtt/model/losses.js";
-import { Scenario, type ScenarioClient, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { type ConnectOptions, RawClient } from "./raw-client.js";
+import type { DropReason } from "../../../../src/protocols/mqtt/model/losses.ts";
+import { Scenario, type ScenarioClient, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { type ConnectOptions, RawClient } from "./raw-client.ts";
 
 /** The options of a session that outlives its connection. */
 export const persistent = (clientId: string, properties: ConnectOptions["properties"] = {}): ConnectOptions => ({

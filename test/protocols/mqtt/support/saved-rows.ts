@@ -1,4 +1,4 @@
-import type { SavedRow } from "../../../../src/protocols/mqtt/state/sessions/backup/saved-rows.js";
+import type { SavedRow } from "../../../../src/protocols/mqtt/state/sessions/backup/saved-rows.ts";
 
 /** A page of a backup with every kind of row. Later releases must still read it. */
 export const SAVED_ROWS: readonly SavedRow[] = [

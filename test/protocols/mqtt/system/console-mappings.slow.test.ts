@@ -1,7 +1,7 @@
 import { test } from "node:test";
-import { withoutBrowser } from "../../../support/browser.js";
-import { change, logInAtProvider, setUp } from "../../../system/administration-scene.js";
-import { until } from "../../../system/test-cluster.js";
+import { withoutBrowser } from "../../../support/browser.ts";
+import { change, logInAtProvider, setUp } from "../../../system/administration-scene.ts";
+import { until } from "../../../system/test-cluster.ts";
 
 test("MQTT filters are mapped and removed in a browser", { skip: withoutBrowser }, async (t) => {
   const { page, quire, url } = await setUp(t);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Guide } from "../../../support/guide.js";
-import { MqttCluster } from "../support/mqtt-cluster.js";
+import { Guide } from "../../../support/guide.ts";
+import { MqttCluster } from "../support/mqtt-cluster.ts";
 
 const guide = new Guide("docs/move-in/mqtt.md");
 

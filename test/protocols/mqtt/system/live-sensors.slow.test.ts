@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { devNull } from "node:os";
 import { test } from "node:test";
-import { splitAddress } from "../../../../src/base/address.js";
-import { openPage, withoutBrowser } from "../../../support/browser.js";
-import { Program } from "../../../support/outside-clients/program.js";
-import { until, WAIT_MS_MAX } from "../../../support/until.js";
-import { MqttCluster } from "../support/mqtt-cluster.js";
+import { splitAddress } from "../../../../src/base/address.ts";
+import { openPage, withoutBrowser } from "../../../support/browser.ts";
+import { Program } from "../../../support/outside-clients/program.ts";
+import { until, WAIT_MS_MAX } from "../../../support/until.ts";
+import { MqttCluster } from "../support/mqtt-cluster.ts";
 
 test("the page shows the sensors' values and the service's commands live, as text, and again after a reload", {
   skip: withoutBrowser,
@@ -18,7 +18,7 @@ test("the page shows the sensors' values and the service's commands live, as tex
     PAGE_PORT: "0",
   };
   const start = async (name: string): Promise<Program> => {
-    const program = new Program(name, [process.execPath, `dist/examples/live-sensors/${name}.js`], devNull, { env });
+    const program = new Program(name, [process.execPath, `examples/live-sensors/${name}.ts`], devNull, { env });
     t.after(() => program.kill());
     await until(() => {
       program.assertNotCrashed();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MqttBackupCalls } from "../../../../src/protocols/mqtt/client/mqtt-backup-calls.js";
-import { InProcessCluster } from "../../../support/in-process-cluster.js";
+import { MqttBackupCalls } from "../../../../src/protocols/mqtt/client/mqtt-backup-calls.ts";
+import { InProcessCluster } from "../../../support/in-process-cluster.ts";
 
 test("a retained message above the usual size of a request is restored through a real server", async () => {
   await using cluster = await InProcessCluster.start({ brokers: 1 });

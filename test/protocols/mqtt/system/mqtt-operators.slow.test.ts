@@ -1,13 +1,13 @@
 /** One small fleet, as operators see it in the command line, the metrics and the console. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { PHONE } from "../../../console/web/open-console.js";
-import { openPage, withoutBrowser } from "../../../support/browser.js";
-import { STEADY_LEADERS } from "../../../support/in-process-cluster.js";
-import { ReusedQuire } from "../../../support/reused-quire.js";
-import { Stubs } from "../../../support/stubs.js";
-import { until } from "../../../support/until.js";
-import { MqttCluster } from "../support/mqtt-cluster.js";
+import { PHONE } from "../../../console/web/open-console.ts";
+import { openPage, withoutBrowser } from "../../../support/browser.ts";
+import { STEADY_LEADERS } from "../../../support/in-process-cluster.ts";
+import { ReusedQuire } from "../../../support/reused-quire.ts";
+import { Stubs } from "../../../support/stubs.ts";
+import { until } from "../../../support/until.ts";
+import { MqttCluster } from "../support/mqtt-cluster.ts";
 
 const ODD = "\u001b[2J\u009b\u202e<img>&?/..";
 const LASTING = { clean: false, properties: { sessionExpiryInterval: 3_600 } };

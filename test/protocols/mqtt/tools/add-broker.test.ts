@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { listenersOf } from "../../../../src/server/config/listeners.js";
-import { Workspace } from "../../../cli/certs/workspace.js";
-import { configOf } from "../../../cli/init/config-of.js";
+import { listenersOf } from "../../../../src/server/config/listeners.ts";
+import { Workspace } from "../../../cli/certs/workspace.ts";
+import { configOf } from "../../../cli/init/config-of.ts";
 
 test("a broker on this machine gets the next ports, and no file of another broker", async () => {
   using space = new Workspace();

@@ -4,12 +4,12 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { ImportEntry } from "../../../../src/base/import-entry.js";
-import type { MqttAdmin } from "../../../../src/protocols/mqtt/client/mqtt.js";
-import { importMosquitto } from "../../../../src/protocols/mqtt/tools/import/import-mosquitto.js";
-import { readAclFile, readPasswordFile } from "../../../../src/protocols/mqtt/tools/import/mosquitto-files.js";
-import { ReusedQuire } from "../../../support/reused-quire.js";
-import { sharedCluster } from "../support/mqtt-cluster.js";
+import type { ImportEntry } from "../../../../src/base/import-entry.ts";
+import type { MqttAdmin } from "../../../../src/protocols/mqtt/client/mqtt.ts";
+import { importMosquitto } from "../../../../src/protocols/mqtt/tools/import/import-mosquitto.ts";
+import { readAclFile, readPasswordFile } from "../../../../src/protocols/mqtt/tools/import/mosquitto-files.ts";
+import { ReusedQuire } from "../../../support/reused-quire.ts";
+import { sharedCluster } from "../support/mqtt-cluster.ts";
 
 /** Written by mosquitto_passwd 2.0.20, for the passwords `abc`, `pä ss` and an empty one. */
 const SEVEN =

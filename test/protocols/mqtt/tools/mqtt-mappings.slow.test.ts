@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { InProcessCluster } from "../../../support/in-process-cluster.js";
-import { ReusedQuire } from "../../../support/reused-quire.js";
+import { InProcessCluster } from "../../../support/in-process-cluster.ts";
+import { ReusedQuire } from "../../../support/reused-quire.ts";
 
 test("the commands map, locate and unmap names, and say what a change does", async () => {
   await using cluster = await InProcessCluster.start({

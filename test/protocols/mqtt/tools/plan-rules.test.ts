@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readAclFile, readPasswordFile } from "../../../../src/protocols/mqtt/tools/import/mosquitto-files.js";
-import { planRules } from "../../../../src/protocols/mqtt/tools/import/plan-rules.js";
+import { readAclFile, readPasswordFile } from "../../../../src/protocols/mqtt/tools/import/mosquitto-files.ts";
+import { planRules } from "../../../../src/protocols/mqtt/tools/import/plan-rules.ts";
 
 function plan(lines: string[], users: string[], anonymousUser?: string) {
   const { rules, notes, roleOf } = planRules(readAclFile(lines.join("\r\n"), "acl"), {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setUp } from "../../../tools/mirror/queue-mirror-scene.js";
+import { setUp } from "../../../tools/mirror/queue-mirror-scene.ts";
 
 test("the mirror says that it copies a mapped topic without the state of MQTT", async (context) => {
   const { quire, round } = await setUp(context, "jobs");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { halfProducer } from "../support/half-producer.js";
-import { startRocketmqCluster } from "../support/rocketmq-cluster.js";
+import { halfProducer } from "../support/half-producer.ts";
+import { startRocketmqCluster } from "../support/rocketmq-cluster.ts";
 
 test("the half messages of all leaders are counted and paged, and dead ones are one problem until they are decided", async () => {
   await using mq = await startRocketmqCluster({

@@ -1,4 +1,4 @@
-import { type Draw, mutate, pick } from "../../../fuzz/mutator.js";
+import { type Draw, mutate, pick } from "../../../fuzz/mutator.ts";
 
 const TEXTS = [
   "",

@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { deflateSync } from "node:zlib";
-import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { handlers } from "../../../../src/protocols/rocketmq/listener/remoting/handlers.js";
-import { drawFrom, mutate } from "../../../fuzz/mutator.js";
-import { seeds } from "../../../fuzz/seeds.js";
-import { ConnectionClosed, type RawFields, type RemotingClient, sendFields } from "../support/remoting-client.js";
-import { batchBody, propertiesText, type Texts } from "../support/remoting-frames.js";
-import { startRocketmqCluster } from "../support/rocketmq-cluster.js";
-import { changed } from "./changed.js";
+import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { handlers } from "../../../../src/protocols/rocketmq/listener/remoting/handlers.ts";
+import { drawFrom, mutate } from "../../../fuzz/mutator.ts";
+import { seeds } from "../../../fuzz/seeds.ts";
+import { ConnectionClosed, type RawFields, type RemotingClient, sendFields } from "../support/remoting-client.ts";
+import { batchBody, propertiesText, type Texts } from "../support/remoting-frames.ts";
+import { startRocketmqCluster } from "../support/rocketmq-cluster.ts";
+import { changed } from "./changed.ts";
 
 const CASES_PER_EXAMPLE = 8;
 const [topic, consumerGroup, clientID] = ["fuzzed", "group", "client"];

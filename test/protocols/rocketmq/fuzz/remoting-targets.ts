@@ -1,13 +1,13 @@
 /** The parsers for the frames, sends, batches and compressed bodies of Remoting clients. */
 import { deflateSync } from "node:zlib";
-import { decodeFrame } from "../../../../src/protocols/rocketmq/listener/remoting/frame.js";
-import { isBatch, readBatch, readSend } from "../../../../src/protocols/rocketmq/listener/remoting/read-send.js";
-import { plainBody } from "../../../../src/protocols/rocketmq/listener/remoting/send.js";
-import { recordOf } from "../../../../src/protocols/rocketmq/listener/remoting/sent-message.js";
-import { ConnectionRefusal } from "../../../../src/server/listener/connection-refusal.js";
-import { MalformedError } from "../../../../src/wire/protobuf/proto-reader.js";
-import type { Target } from "../../../fuzz/target.js";
-import { batchBody, frameBytes, propertiesText } from "../support/remoting-frames.js";
+import { decodeFrame } from "../../../../src/protocols/rocketmq/listener/remoting/frame.ts";
+import { isBatch, readBatch, readSend } from "../../../../src/protocols/rocketmq/listener/remoting/read-send.ts";
+import { plainBody } from "../../../../src/protocols/rocketmq/listener/remoting/send.ts";
+import { recordOf } from "../../../../src/protocols/rocketmq/listener/remoting/sent-message.ts";
+import { ConnectionRefusal } from "../../../../src/server/listener/connection-refusal.ts";
+import { MalformedError } from "../../../../src/wire/protobuf/proto-reader.ts";
+import type { Target } from "../../../fuzz/target.ts";
+import { batchBody, frameBytes, propertiesText } from "../support/remoting-frames.ts";
 
 const BODY_BYTES_MAX = 4_096;
 const properties = { UNIQ_KEY: "id", KEYS: "[a b", "quire-x": "y" };

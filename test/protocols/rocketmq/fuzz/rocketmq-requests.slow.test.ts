@@ -14,12 +14,12 @@ import {
   messagingService,
   protoTimeOf,
   type Status,
-} from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { drawFrom, mutate } from "../../../fuzz/mutator.js";
-import { seeds } from "../../../fuzz/seeds.js";
-import { codeOf, type RawClient } from "../support/raw-client.js";
-import { startRocketmqCluster } from "../support/rocketmq-cluster.js";
-import { changed } from "./changed.js";
+} from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { drawFrom, mutate } from "../../../fuzz/mutator.ts";
+import { seeds } from "../../../fuzz/seeds.ts";
+import { codeOf, type RawClient } from "../support/raw-client.ts";
+import { startRocketmqCluster } from "../support/rocketmq-cluster.ts";
+import { changed } from "./changed.ts";
 
 const CASES_PER_EXAMPLE = 25;
 

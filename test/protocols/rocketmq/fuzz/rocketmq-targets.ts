@@ -1,16 +1,16 @@
 /** The parsers for RocketMQ's logins, frames, saved half messages and filters. */
 
 import { Metadata } from "@grpc/grpc-js";
-import { recordCodec } from "../../../../src/node/record-codec.js";
-import { secretOf } from "../../../../src/protocols/rocketmq/listener/credentials.js";
-import { filterOf } from "../../../../src/protocols/rocketmq/listener/filter.js";
-import { FilterType } from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { decodeHalfPage } from "../../../../src/protocols/rocketmq/state/half-captures.js";
-import { parser, WHERE } from "../../../fuzz/filter-targets.js";
-import type { Target } from "../../../fuzz/target.js";
-import { halfMessage } from "../support/half-message.js";
-import { signedHeaders } from "../support/signed-headers.js";
-import { remotingTargets } from "./remoting-targets.js";
+import { recordCodec } from "../../../../src/node/record-codec.ts";
+import { secretOf } from "../../../../src/protocols/rocketmq/listener/credentials.ts";
+import { filterOf } from "../../../../src/protocols/rocketmq/listener/filter.ts";
+import { FilterType } from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { decodeHalfPage } from "../../../../src/protocols/rocketmq/state/half-captures.ts";
+import { parser, WHERE } from "../../../fuzz/filter-targets.ts";
+import type { Target } from "../../../fuzz/target.ts";
+import { halfMessage } from "../support/half-message.ts";
+import { signedHeaders } from "../support/signed-headers.ts";
+import { remotingTargets } from "./remoting-targets.ts";
 
 const KEY = { id: "5f1c9a7e20b4d836//Rocketmq", secret: "secret" };
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { codeOf } from "../support/raw-client.js";
-import { startRocketmqCluster } from "../support/rocketmq-cluster.js";
+import { codeOf } from "../support/raw-client.ts";
+import { startRocketmqCluster } from "../support/rocketmq-cluster.ts";
 
 test("a RocketMQ connection is listed and counts for its quota, until an administrator closes it", async () => {
   await using mq = await startRocketmqCluster({ brokers: 1 });

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Metadata } from "@grpc/grpc-js";
-import { describeUser } from "../../../../src/core/cluster/access-info.js";
-import { secretOf } from "../../../../src/protocols/rocketmq/listener/credentials.js";
-import { newAccessKey } from "../../../../src/server/security/logins/api-token.js";
-import { LoginFixture } from "../../../server/security/logins/login-fixture.js";
-import { refusal } from "../../../support/refusals.js";
-import { signedHeaders } from "../support/signed-headers.js";
+import { describeUser } from "../../../../src/core/cluster/access-info.ts";
+import { secretOf } from "../../../../src/protocols/rocketmq/listener/credentials.ts";
+import { newAccessKey } from "../../../../src/server/security/logins/api-token.ts";
+import { LoginFixture } from "../../../server/security/logins/login-fixture.ts";
+import { refusal } from "../../../support/refusals.ts";
+import { signedHeaders } from "../support/signed-headers.ts";
 
 const HOUR_MS = 3_600_000;
 

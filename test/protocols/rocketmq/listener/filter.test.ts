@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { conditionText } from "../../../../src/base/filters/condition-text.js";
-import { parseCondition } from "../../../../src/base/filters/parse-condition.js";
-import { filterOf } from "../../../../src/protocols/rocketmq/listener/filter.js";
-import { Code, FilterType } from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { matches } from "../../../base/filters/records.js";
+import { conditionText } from "../../../../src/base/filters/condition-text.ts";
+import { parseCondition } from "../../../../src/base/filters/parse-condition.ts";
+import { filterOf } from "../../../../src/protocols/rocketmq/listener/filter.ts";
+import { Code, FilterType } from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { matches } from "../../../base/filters/records.ts";
 
 const sql = (expression: string) => filterOf({ type: FilterType.SQL, expression });
 const tags = (expression: string) => filterOf({ type: FilterType.TAG, expression });

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { credentials } from "@grpc/grpc-js";
-import { features } from "../../../../src/base/feature-level.js";
-import { systemPorts } from "../../../../src/node/broker-ports.js";
-import { openBrokerTransport } from "../../../../src/node/broker-transport.js";
-import { resolve } from "../../../../src/node/settings.js";
-import type { RocketmqHandlers } from "../../../../src/protocols/rocketmq/listener/edge.js";
-import { rocketmqListener } from "../../../../src/protocols/rocketmq/listener/rocketmq-listener.js";
-import type { ClientGuards } from "../../../../src/server/listener/client-guards.js";
-import { freePorts } from "../../../../src/tools/local-cluster/free-ports.js";
-import { dialWith } from "../../../../src/wire/channel/grpc-channel.js";
-import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
-import { guardsFixture } from "../../../server/listener/guards-fixture.js";
-import { recordingLogger } from "../../../support/recording-logger.js";
-import { TcpProxy } from "../../../support/tcp-proxy.js";
-import { RawClient, type RawOptions } from "../support/raw-client.js";
+import { features } from "../../../../src/base/feature-level.ts";
+import { systemPorts } from "../../../../src/node/broker-ports.ts";
+import { openBrokerTransport } from "../../../../src/node/broker-transport.ts";
+import { resolve } from "../../../../src/node/settings.ts";
+import type { RocketmqHandlers } from "../../../../src/protocols/rocketmq/listener/edge.ts";
+import { rocketmqListener } from "../../../../src/protocols/rocketmq/listener/rocketmq-listener.ts";
+import type { ClientGuards } from "../../../../src/server/listener/client-guards.ts";
+import { freePorts } from "../../../../src/tools/local-cluster/free-ports.ts";
+import { dialWith } from "../../../../src/wire/channel/grpc-channel.ts";
+import { clientChannelOptions } from "../../../../src/wire/channel-options.ts";
+import { guardsFixture } from "../../../server/listener/guards-fixture.ts";
+import { recordingLogger } from "../../../support/recording-logger.ts";
+import { TcpProxy } from "../../../support/tcp-proxy.ts";
+import { RawClient, type RawOptions } from "../support/raw-client.ts";
 
 const CHANNEL = {
   ...clientChannelOptions,

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { deflateSync, gzipSync } from "node:zlib";
-import { deadLetterHeaders } from "../../../../src/base/queues/dead-letter-headers.js";
-import { messageOf, recordOf } from "../../../../src/protocols/rocketmq/listener/message-record.js";
+import { deadLetterHeaders } from "../../../../src/base/queues/dead-letter-headers.ts";
+import { messageOf, recordOf } from "../../../../src/protocols/rocketmq/listener/message-record.ts";
 import {
   Code,
   DigestType,
@@ -13,8 +13,8 @@ import {
   messagingService,
   protoTimeOf,
   type SystemProperties,
-} from "../../../../src/protocols/rocketmq/listener/messages.js";
-import type { PlainRecord } from "../../../../src/server/routing/plain-record.js";
+} from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import type { PlainRecord } from "../../../../src/server/routing/plain-record.ts";
 
 const NOW_MS = Date.UTC(2030, 0);
 const PLACE = { topic: { name: "shop%orders", resourceNamespace: "" }, partition: 2, offset: 7 };

@@ -5,8 +5,8 @@ import {
   deadLetterTopicOf,
   groupOf,
   topicOf,
-} from "../../../../src/protocols/rocketmq/listener/names.js";
-import { Code } from "../../../../src/protocols/rocketmq/listener/status.js";
+} from "../../../../src/protocols/rocketmq/listener/names.ts";
+import { Code } from "../../../../src/protocols/rocketmq/listener/status.ts";
 
 const named = (name: string, resourceNamespace = "") => ({ name, resourceNamespace });
 

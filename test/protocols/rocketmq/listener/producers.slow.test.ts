@@ -1,28 +1,28 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.js";
-import { stateKinds } from "../../../../src/installed/state-kinds.js";
+import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.ts";
+import { stateKinds } from "../../../../src/installed/state-kinds.ts";
 import {
   AddressScheme,
   Encoding,
   type Init,
   protoTimeOf,
   type SystemProperties,
-} from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { createBackup } from "../../../../src/tools/backup/create-backup.js";
-import { Destination } from "../../../../src/tools/backup/destination.js";
-import { planRestore } from "../../../../src/tools/backup/restore-plan.js";
-import { pointAt } from "../../../../src/tools/backup/restore-point.js";
-import { runRestore } from "../../../../src/tools/backup/run-restore.js";
-import { Findings } from "../../../../src/tools/mirror/findings.js";
-import { Mirror } from "../../../../src/tools/mirror/mirror.js";
-import { quireSource } from "../../../../src/tools/mirror/quire-source.js";
-import { topicChoice } from "../../../../src/tools/mirror/topic-choice.js";
-import { MemoryStore } from "../../../core/object-store/memory-store.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { codeOf } from "../support/raw-client.js";
-import { startRocketmqCluster } from "../support/rocketmq-cluster.js";
+} from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { createBackup } from "../../../../src/tools/backup/create-backup.ts";
+import { Destination } from "../../../../src/tools/backup/destination.ts";
+import { planRestore } from "../../../../src/tools/backup/restore-plan.ts";
+import { pointAt } from "../../../../src/tools/backup/restore-point.ts";
+import { runRestore } from "../../../../src/tools/backup/run-restore.ts";
+import { Findings } from "../../../../src/tools/mirror/findings.ts";
+import { Mirror } from "../../../../src/tools/mirror/mirror.ts";
+import { quireSource } from "../../../../src/tools/mirror/quire-source.ts";
+import { topicChoice } from "../../../../src/tools/mirror/topic-choice.ts";
+import { MemoryStore } from "../../../core/object-store/memory-store.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { codeOf } from "../support/raw-client.ts";
+import { startRocketmqCluster } from "../support/rocketmq-cluster.ts";
 
 const HOUR_MS = 3_600_000;
 const endpoints = { scheme: AddressScheme.DOMAIN_NAME, addresses: [{ host: "proxy.example", port: 443 }] };

@@ -4,18 +4,18 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { MIB } from "../../../../src/base/limits.js";
-import type { RocketmqCall, RocketmqHandlers } from "../../../../src/protocols/rocketmq/listener/edge.js";
-import { messagingService } from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { Code, OK, Refusal } from "../../../../src/protocols/rocketmq/listener/status.js";
-import { PING_INTERVAL_MS } from "../../../../src/server/listener/grpc/live-connections.js";
-import { callUnary } from "../../../../src/wire/call.js";
-import { makeCertificates } from "../../../support/certificates.js";
-import { until } from "../../../support/until.js";
-import { codeOf } from "../support/raw-client.js";
-import { signedHeaders } from "../support/signed-headers.js";
-import { listenerScene } from "./listener-scene.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { MIB } from "../../../../src/base/limits.ts";
+import type { RocketmqCall, RocketmqHandlers } from "../../../../src/protocols/rocketmq/listener/edge.ts";
+import { messagingService } from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { Code, OK, Refusal } from "../../../../src/protocols/rocketmq/listener/status.ts";
+import { PING_INTERVAL_MS } from "../../../../src/server/listener/grpc/live-connections.ts";
+import { callUnary } from "../../../../src/wire/call.ts";
+import { makeCertificates } from "../../../support/certificates.ts";
+import { until } from "../../../support/until.ts";
+import { codeOf } from "../support/raw-client.ts";
+import { signedHeaders } from "../support/signed-headers.ts";
+import { listenerScene } from "./listener-scene.ts";
 
 const simple: RocketmqHandlers = {
   Heartbeat: async () => ({}),

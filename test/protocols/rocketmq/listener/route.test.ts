@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ClientType, MessageType } from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { onStage } from "./consume/consumer-stage.js";
+import { ClientType, MessageType } from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { onStage } from "./consume/consumer-stage.ts";
 
 test("routes have only types that every version of a client knows, and producers may send the others", () =>
   onStage(async ({ topic, consumer }) => {

@@ -1,13 +1,13 @@
 /** Answers in which the comparison with RocketMQ has found Quire wrong. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { MessageType, protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { halfProducer } from "../support/half-producer.js";
-import { sendFields } from "../support/remoting-client.js";
-import { batchBody } from "../support/remoting-frames.js";
-import { pullFrom, sendBack, subscribe } from "../support/remoting-pulls.js";
-import { startRocketmqCluster } from "../support/rocketmq-cluster.js";
+import { MessageType, protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { halfProducer } from "../support/half-producer.ts";
+import { sendFields } from "../support/remoting-client.ts";
+import { batchBody } from "../support/remoting-frames.ts";
+import { pullFrom, sendBack, subscribe } from "../support/remoting-pulls.ts";
+import { startRocketmqCluster } from "../support/rocketmq-cluster.ts";
 
 let mq: Awaited<ReturnType<typeof startRocketmqCluster>>;
 before(async () => {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ClientType } from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
-import { cutOff } from "../../../simulation/scenarios/cut-off.js";
-import { Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { RawClient } from "../support/raw-client.js";
+import { ClientType } from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { clientChannelOptions } from "../../../../src/wire/channel-options.ts";
+import { cutOff } from "../../../simulation/scenarios/cut-off.ts";
+import { Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { RawClient } from "../support/raw-client.ts";
 
 for (const failsFast of [true, false])
   test(`a broker that is cut off ${failsFast ? "with" : "without"} clients.failFast ${failsFast ? "ends" : "keeps"} the stream of a producer`, () =>

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, suite, test } from "node:test";
-import { MIB } from "../../../../src/base/limits.js";
-import type { CreateTopicOptions } from "../../../../src/client/index.js";
-import { halfProducer, sortedValues } from "../support/half-producer.js";
-import { startRocketmqCluster } from "../support/rocketmq-cluster.js";
+import { MIB } from "../../../../src/base/limits.ts";
+import type { CreateTopicOptions } from "../../../../src/client/index.ts";
+import { halfProducer, sortedValues } from "../support/half-producer.ts";
+import { startRocketmqCluster } from "../support/rocketmq-cluster.ts";
 
 suite("transactional messages", () => {
   let mq: Awaited<ReturnType<typeof startRocketmqCluster>>;

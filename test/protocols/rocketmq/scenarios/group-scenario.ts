@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import type { GroupInfo } from "../../../../src/core/cluster/group-info.js";
+import type { GroupInfo } from "../../../../src/core/cluster/group-info.ts";
 // Simulated time does not wait for the brokers to load their listeners.
-import "../../../../src/protocols/rocketmq/listener/remoting/remoting-listener.js";
-import "../../../../src/protocols/rocketmq/listener/rocketmq-listener.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { numbers, Scenario, type ScenarioClient } from "../../../simulation/scenarios/scenario.js";
-import { type ConsumerOptions, GroupConsumer } from "../support/group-consumer.js";
-import { RemotingClient, type RemotingOptions } from "../support/remoting-client.js";
+import "../../../../src/protocols/rocketmq/listener/remoting/remoting-listener.ts";
+import "../../../../src/protocols/rocketmq/listener/rocketmq-listener.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { numbers, Scenario, type ScenarioClient } from "../../../simulation/scenarios/scenario.ts";
+import { type ConsumerOptions, GroupConsumer } from "../support/group-consumer.ts";
+import { RemotingClient, type RemotingOptions } from "../support/remoting-client.ts";
 
 export interface GroupScene extends ScenarioClient {
   readonly scenario: Scenario;

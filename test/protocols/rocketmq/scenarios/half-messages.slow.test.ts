@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findState } from "../../../../src/core/broker/partition/partition-state.js";
-import { HalfState } from "../../../../src/protocols/rocketmq/state/half-state.js";
-import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import { atEveryStep, STEP_FAULTS } from "../../../simulation/scenarios/every-step.js";
-import { MINUTE_MS, Scenario, type ScenarioClient, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { halfProducer, sortedValues } from "../support/half-producer.js";
-import { RawClient } from "../support/raw-client.js";
+import { findState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { HalfState } from "../../../../src/protocols/rocketmq/state/half-state.ts";
+import { clientChannelOptions } from "../../../../src/wire/channel-options.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import { atEveryStep, STEP_FAULTS } from "../../../simulation/scenarios/every-step.ts";
+import { MINUTE_MS, Scenario, type ScenarioClient, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { halfProducer, sortedValues } from "../support/half-producer.ts";
+import { RawClient } from "../support/raw-client.ts";
 
 const listeners = ["rocketmq"] as const;
 const checkedAfter = (seconds: number) => ({ orphanedTransactionRecoveryDuration: { seconds } });

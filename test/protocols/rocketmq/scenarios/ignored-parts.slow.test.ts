@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
-import { Scenario } from "../../../simulation/scenarios/scenario.js";
-import { GroupConsumer } from "../support/group-consumer.js";
-import { RawClient } from "../support/raw-client.js";
-import { RemotingClient, sendFields } from "../support/remoting-client.js";
-import { batchBody } from "../support/remoting-frames.js";
+import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { clientChannelOptions } from "../../../../src/wire/channel-options.ts";
+import { Scenario } from "../../../simulation/scenarios/scenario.ts";
+import { GroupConsumer } from "../support/group-consumer.ts";
+import { RawClient } from "../support/raw-client.ts";
+import { RemotingClient, sendFields } from "../support/remoting-client.ts";
+import { batchBody } from "../support/remoting-frames.ts";
 // Simulated time does not wait for the brokers to load their listeners.
-import "../../../../src/protocols/rocketmq/listener/remoting/remoting-listener.js";
-import "../../../../src/protocols/rocketmq/listener/rocketmq-listener.js";
+import "../../../../src/protocols/rocketmq/listener/remoting/remoting-listener.ts";
+import "../../../../src/protocols/rocketmq/listener/rocketmq-listener.ts";
 
 test("each part of a request that has no effect is accepted, and logged once", () =>
   Scenario.run(

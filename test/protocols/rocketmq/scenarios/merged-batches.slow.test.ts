@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Metadata } from "@grpc/grpc-js";
-import { Code, Encoding, MessageType, messagingService } from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { callUnary } from "../../../../src/wire/call.js";
-import { assertMerged } from "../../../simulation/scenarios/merged-batches.js";
-import { Scenario } from "../../../simulation/scenarios/scenario.js";
+import { Code, Encoding, MessageType, messagingService } from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { callUnary } from "../../../../src/wire/call.ts";
+import { assertMerged } from "../../../simulation/scenarios/merged-batches.ts";
+import { Scenario } from "../../../simulation/scenarios/scenario.ts";
 
 test("the messages of rocketmq clients at several brokers share entries", () =>
   Scenario.run(

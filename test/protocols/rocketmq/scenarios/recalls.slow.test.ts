@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
-import { GROUP, numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { codeOf, RawClient } from "../support/raw-client.js";
+import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { clientChannelOptions } from "../../../../src/wire/channel-options.ts";
+import { GROUP, numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { codeOf, RawClient } from "../support/raw-client.ts";
 
 test("a message either arrives or is recalled, even if it becomes due while its recall waits for the commit", () =>
   Scenario.run(

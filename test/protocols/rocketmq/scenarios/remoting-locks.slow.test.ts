@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { OffsetCommit } from "../../../../src/core/broker/group-offsets/group-offsets-port.js";
-import { assertBetween, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import type { GroupConsumer } from "../support/group-consumer.js";
-import { type GroupScene, runGroupScenario } from "./group-scenario.js";
+import type { OffsetCommit } from "../../../../src/core/broker/group-offsets/group-offsets-port.ts";
+import { assertBetween, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import type { GroupConsumer } from "../support/group-consumer.ts";
+import { type GroupScene, runGroupScenario } from "./group-scenario.ts";
 
 /** Asks for queue 0 every second, and returns the seconds until it is locked. */
 async function secondsUntilLocked({ scenario }: GroupScene, consumer: GroupConsumer): Promise<number> {

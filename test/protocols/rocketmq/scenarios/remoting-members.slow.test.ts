@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { limits } from "../../../../src/base/limits.js";
-import { ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
-import { numbers, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { consumerData } from "../support/group-consumer.js";
-import { RawClient } from "../support/raw-client.js";
-import { pullFrom } from "../support/remoting-pulls.js";
-import { runGroupScenario } from "./group-scenario.js";
+import { limits } from "../../../../src/base/limits.ts";
+import { ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { clientChannelOptions } from "../../../../src/wire/channel-options.ts";
+import { numbers, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { consumerData } from "../support/group-consumer.ts";
+import { RawClient } from "../support/raw-client.ts";
+import { pullFrom } from "../support/remoting-pulls.ts";
+import { runGroupScenario } from "./group-scenario.ts";
 
 test("every broker lists the same members and announces their changes, and an unchanged heartbeat writes nothing", () =>
   runGroupScenario(async ({ scenario, consumer, edges, group, quire }) => {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DAY_MS, numbers, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { pullFrom } from "../support/remoting-pulls.js";
-import { runGroupScenario } from "./group-scenario.js";
+import { DAY_MS, numbers, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { pullFrom } from "../support/remoting-pulls.ts";
+import { runGroupScenario } from "./group-scenario.ts";
 
 const LITE_PULL = { consumeType: "CONSUME_ACTIVELY", subscriptionDataSet: [] };
 

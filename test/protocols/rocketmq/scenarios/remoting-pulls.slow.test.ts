@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB, MIB } from "../../../../src/base/limits.js";
-import { text } from "../../../../src/client/index.js";
-import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { callUnary } from "../../../../src/wire/call.js";
-import { produceService, transactionService } from "../../../../src/wire/services.js";
-import { assertBetween, MINUTE_MS } from "../../../simulation/scenarios/scenario.js";
-import { pullFrom, pullMessages, sendBack, subscribe } from "../support/remoting-pulls.js";
-import { type GroupScene, runGroupScenario } from "./group-scenario.js";
+import { KIB, MIB } from "../../../../src/base/limits.ts";
+import { text } from "../../../../src/client/index.ts";
+import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { callUnary } from "../../../../src/wire/call.ts";
+import { produceService, transactionService } from "../../../../src/wire/services.ts";
+import { assertBetween, MINUTE_MS } from "../../../simulation/scenarios/scenario.ts";
+import { pullFrom, pullMessages, sendBack, subscribe } from "../support/remoting-pulls.ts";
+import { type GroupScene, runGroupScenario } from "./group-scenario.ts";
 
 const { SUCCESS, PULL_NOT_FOUND, PULL_RETRY_IMMEDIATELY, PULL_OFFSET_MOVED } = ResponseCode;
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newBackups } from "../../../simulation/scenarios/tier-backups.js";
-import type { TierStage } from "../../../simulation/scenarios/tier-stage.js";
-import { attach, lostAfter, successor, valuesOf } from "../../../simulation/scenarios/tier-successor.js";
-import { MemoryTierStore } from "../../../support/memory-tier-store.js";
-import { halfProducer } from "../support/half-producer.js";
-import { RawClient } from "../support/raw-client.js";
+import { newBackups } from "../../../simulation/scenarios/tier-backups.ts";
+import type { TierStage } from "../../../simulation/scenarios/tier-stage.ts";
+import { attach, lostAfter, successor, valuesOf } from "../../../simulation/scenarios/tier-successor.ts";
+import { MemoryTierStore } from "../../../support/memory-tier-store.ts";
+import { halfProducer } from "../support/half-producer.ts";
+import { RawClient } from "../support/raw-client.ts";
 
 test("a half message that was committed after the backup cannot be committed again", async () => {
   const { backUp, restore } = newBackups();

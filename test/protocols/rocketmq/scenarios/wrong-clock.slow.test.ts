@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { DAY_MS, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
-import { runGroupScenario } from "./group-scenario.js";
+import { ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { DAY_MS, SECOND_MS } from "../../../simulation/scenarios/scenario.ts";
+import { runGroupScenario } from "./group-scenario.ts";
 
 test("a delay that arrives before the broker knows the time does not count from its wrong clock", () =>
   runGroupScenario(async ({ scenario, topic, consumer }) => {

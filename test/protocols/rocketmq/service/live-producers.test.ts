@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { CallContext } from "../../../../src/base/call-context.js";
-import { LiveProducers } from "../../../../src/protocols/rocketmq/service/live-producers.js";
-import { halfMessage } from "../support/half-message.js";
+import type { CallContext } from "../../../../src/base/call-context.ts";
+import { LiveProducers } from "../../../../src/protocols/rocketmq/service/live-producers.ts";
+import { halfMessage } from "../support/half-message.ts";
 
 test("only a connected producer of the sender's user is asked, and only while it may write the topic", () => {
   const producers = new LiveProducers();

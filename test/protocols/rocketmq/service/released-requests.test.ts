@@ -1,8 +1,8 @@
 import { test } from "node:test";
-import { defineGroupCalls } from "../../../../src/protocols/rocketmq/service/groups/group-calls.js";
-import type { RemotingCoordinator } from "../../../../src/protocols/rocketmq/service/groups/remoting-coordinator.js";
-import { defineHalfCalls } from "../../../../src/protocols/rocketmq/service/half-requests.js";
-import { checkPeerTable } from "../../../support/peer-table.js";
+import { defineGroupCalls } from "../../../../src/protocols/rocketmq/service/groups/group-calls.ts";
+import type { RemotingCoordinator } from "../../../../src/protocols/rocketmq/service/groups/remoting-coordinator.ts";
+import { defineHalfCalls } from "../../../../src/protocols/rocketmq/service/half-requests.ts";
+import { checkPeerTable } from "../../../support/peer-table.ts";
 
 test("the requests about half messages keep their JSON, route, feature level and permissions", () =>
   checkPeerTable(

@@ -1,11 +1,11 @@
 /** Looks into the queue groups and half messages of the running brokers. */
 
-import { findState } from "../../../../src/core/broker/partition/partition-state.js";
-import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.js";
-import { HalfState } from "../../../../src/protocols/rocketmq/state/half-state.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
-import type { StateOf } from "../../../simulation/run/state-comparer.js";
-import { type RocketmqPlan, TOPIC } from "./rocketmq-plan.js";
+import { findState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.ts";
+import { HalfState } from "../../../../src/protocols/rocketmq/state/half-state.ts";
+import type { SimBroker } from "../../../simulation/run/sim-broker.ts";
+import type { StateOf } from "../../../simulation/run/state-comparer.ts";
+import { type RocketmqPlan, TOPIC } from "./rocketmq-plan.ts";
 
 export const stateOf: StateOf = (replica) => {
   const states = [findState(replica, QueueState), findState(replica, HalfState)].flatMap((state) =>

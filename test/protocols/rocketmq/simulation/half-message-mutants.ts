@@ -1,12 +1,12 @@
-import { leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.ts";
 
 const mutant = mutantsOf("transactions");
 
-const LEADER = "protocols/rocketmq/state/half-leader.js";
-const STATE = "protocols/rocketmq/state/half-state.js";
-const LOCAL = "protocols/rocketmq/state/local-half-messages.js";
-const ROUTING = "protocols/rocketmq/service/half-messages.js";
-const PRODUCERS = "protocols/rocketmq/service/live-producers.js";
+const LEADER = "protocols/rocketmq/state/half-leader.ts";
+const STATE = "protocols/rocketmq/state/half-state.ts";
+const LOCAL = "protocols/rocketmq/state/local-half-messages.ts";
+const ROUTING = "protocols/rocketmq/service/half-messages.ts";
+const PRODUCERS = "protocols/rocketmq/service/live-producers.ts";
 
 const byTest: Record<string, readonly Mutant[]> = {
   "test/protocols/rocketmq/state/half-leader.test.ts": [
@@ -39,7 +39,7 @@ const byTest: Record<string, readonly Mutant[]> = {
     mutant("added partitions double a repeated half message", [ROUTING, "info.originalPartitions ?? ", ""]),
     mutant("equal ids merge different half messages", [ROUTING, 'record.value ?? ""', '""']),
     mutant("only one producer is ever asked about a half message", [
-      "protocols/rocketmq/service/ask-producers.js",
+      "protocols/rocketmq/service/ask-producers.ts",
       "message.checks + tries",
       "tries",
     ]),
@@ -58,7 +58,7 @@ const byTest: Record<string, readonly Mutant[]> = {
   ],
   "test/protocols/rocketmq/tools/backup.slow.test.ts": [
     mutant("a backup loses a half message that is committed after the capture", [
-      "protocols/rocketmq/state/half-captures.js",
+      "protocols/rocketmq/state/half-captures.ts",
       "{ messages, expire }",
       "{ get messages() { return [...findState(replica, HalfState).messages.values()]; }, expire }",
     ]),
@@ -68,7 +68,7 @@ const byTest: Record<string, readonly Mutant[]> = {
       [LEADER, "page === next", "true"],
     ),
     mutant("a restore to a time doubles half messages", [
-      "tools/backup/restore-point.js",
+      "tools/backup/restore-point.ts",
       ", halfMessages: partition.halfMessages",
       "",
     ]),

@@ -6,15 +6,15 @@ import {
   messagingService,
   type Proto,
   type Status,
-} from "../../../../src/protocols/rocketmq/listener/messages.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
-import { callUnary, openBidi, openServerStream } from "../../../../src/wire/call.js";
-import type { UnaryMethod } from "../../../../src/wire/method.js";
-import type { Channel } from "../../../../src/wire/transport.js";
-import type { Complain } from "../../../simulation/checkers/violation.js";
-import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
-import type { Surroundings } from "../../../simulation/run/simulated-protocol.js";
+} from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { SimProcess } from "../../../../src/testing/kernel/sim-process.ts";
+import { callUnary, openBidi, openServerStream } from "../../../../src/wire/call.ts";
+import type { UnaryMethod } from "../../../../src/wire/method.ts";
+import type { Channel } from "../../../../src/wire/transport.ts";
+import type { Complain } from "../../../simulation/checkers/violation.ts";
+import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.ts";
+import type { Surroundings } from "../../../simulation/run/simulated-protocol.ts";
 
 interface CallsOptions {
   readonly process: SimProcess;

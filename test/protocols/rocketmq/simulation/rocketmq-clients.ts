@@ -1,29 +1,29 @@
-import { DEAD_LETTER_HEADER } from "../../../../src/base/queues/dead-letter-headers.js";
-import { bytes, type ReceivedRecord } from "../../../../src/client/index.js";
-import { RocketmqHeader } from "../../../../src/protocols/rocketmq/listener/headers.js";
-import { deadLetterTopicOf, groupOf } from "../../../../src/protocols/rocketmq/listener/names.js";
-import type { Complain } from "../../../simulation/checkers/violation.js";
-import { Violation } from "../../../simulation/checkers/violation.js";
-import { moveLeader } from "../../../simulation/run/move-leader.js";
-import { slackMsOf } from "../../../simulation/run/plan.js";
-import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
-import { type ClientLife, SimClient, type SocketLife, timingOptions } from "../../../simulation/run/sim-client.js";
+import { DEAD_LETTER_HEADER } from "../../../../src/base/queues/dead-letter-headers.ts";
+import { bytes, type ReceivedRecord } from "../../../../src/client/index.ts";
+import { RocketmqHeader } from "../../../../src/protocols/rocketmq/listener/headers.ts";
+import { deadLetterTopicOf, groupOf } from "../../../../src/protocols/rocketmq/listener/names.ts";
+import type { Complain } from "../../../simulation/checkers/violation.ts";
+import { Violation } from "../../../simulation/checkers/violation.ts";
+import { moveLeader } from "../../../simulation/run/move-leader.ts";
+import { slackMsOf } from "../../../simulation/run/plan.ts";
+import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.ts";
+import { type ClientLife, SimClient, type SocketLife, timingOptions } from "../../../simulation/run/sim-client.ts";
 import {
   coreOf,
   type Ending,
   type Goal,
   type ProtocolClients,
   type Surroundings,
-} from "../../../simulation/run/simulated-protocol.js";
-import { stateComparer } from "../../../simulation/run/state-comparer.js";
-import type { Tally } from "../../../simulation/run/tally.js";
-import { leftovers, stateOf } from "./broker-states.js";
-import { dialAll, RocketmqCalls } from "./rocketmq-calls.js";
-import { consume } from "./rocketmq-consumer.js";
-import { RocketmqLedger } from "./rocketmq-ledger.js";
-import { RETRY_MS, type RocketmqLife, type RocketmqRun } from "./rocketmq-life.js";
-import { LETTERS, type RocketmqGroup, type RocketmqPlan, TOPIC } from "./rocketmq-plan.js";
-import { produce } from "./rocketmq-producer.js";
+} from "../../../simulation/run/simulated-protocol.ts";
+import { stateComparer } from "../../../simulation/run/state-comparer.ts";
+import type { Tally } from "../../../simulation/run/tally.ts";
+import { leftovers, stateOf } from "./broker-states.ts";
+import { dialAll, RocketmqCalls } from "./rocketmq-calls.ts";
+import { consume } from "./rocketmq-consumer.ts";
+import { RocketmqLedger } from "./rocketmq-ledger.ts";
+import { RETRY_MS, type RocketmqLife, type RocketmqRun } from "./rocketmq-life.ts";
+import { LETTERS, type RocketmqGroup, type RocketmqPlan, TOPIC } from "./rocketmq-plan.ts";
+import { produce } from "./rocketmq-producer.ts";
 
 interface RocketmqClientsOptions extends Surroundings {
   readonly plan: RocketmqPlan;

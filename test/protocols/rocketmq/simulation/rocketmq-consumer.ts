@@ -1,4 +1,4 @@
-import { consumeLimits } from "../../../../src/protocols/rocketmq/listener/consume/consume-limits.js";
+import { consumeLimits } from "../../../../src/protocols/rocketmq/listener/consume/consume-limits.ts";
 import {
   ClientType,
   Code,
@@ -6,10 +6,10 @@ import {
   messagingService,
   protoTimeOf,
   type Status,
-} from "../../../../src/protocols/rocketmq/listener/messages.js";
-import type { Answer, Delivery } from "./rocketmq-history.js";
-import { RETRY_MS, type RocketmqLife } from "./rocketmq-life.js";
-import { type RocketmqGroup, TOPIC } from "./rocketmq-plan.js";
+} from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import type { Answer, Delivery } from "./rocketmq-history.ts";
+import { RETRY_MS, type RocketmqLife } from "./rocketmq-life.ts";
+import { type RocketmqGroup, TOPIC } from "./rocketmq-plan.ts";
 
 const topic = { name: TOPIC };
 const WAIT_MS = 5_000;

@@ -1,10 +1,10 @@
-import { ROCKETMQ_REMOTING } from "../../../../src/protocols/rocketmq/model/rocketmq-settings.js";
-import type { Feature } from "../../../simulation/run/mix/feature.js";
-import { guest } from "../../../simulation/run/mix/guest.js";
-import { REPLIES, REQUESTS, remotingRequests } from "./remoting/requests.js";
-import { broadcaster, litePuller, pushGroup, remotingProducer } from "./remoting/shared-topic.js";
-import { withGrpcClients, withRemotingClients } from "./rocketmq-simulation.js";
-import { fifoGroup, plainGroup, producer } from "./shared-topic.js";
+import { ROCKETMQ_REMOTING } from "../../../../src/protocols/rocketmq/model/rocketmq-settings.ts";
+import type { Feature } from "../../../simulation/run/mix/feature.ts";
+import { guest } from "../../../simulation/run/mix/guest.ts";
+import { REPLIES, REQUESTS, remotingRequests } from "./remoting/requests.ts";
+import { broadcaster, litePuller, pushGroup, remotingProducer } from "./remoting/shared-topic.ts";
+import { withGrpcClients, withRemotingClients } from "./rocketmq-simulation.ts";
+import { fifoGroup, plainGroup, producer } from "./shared-topic.ts";
 
 const grpc = ["rocketmq"];
 const remoting = [ROCKETMQ_REMOTING.name];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Delivery, GroupRules, Sent } from "./rocketmq-history.js";
-import { RocketmqLedger } from "./rocketmq-ledger.js";
+import type { Delivery, GroupRules, Sent } from "./rocketmq-history.ts";
+import { RocketmqLedger } from "./rocketmq-ledger.ts";
 
 const group: GroupRules = { name: "G", isFifo: true, attemptsMax: 3, wants: ({ tag }) => tag === "A" };
 

@@ -1,5 +1,5 @@
-import type { Complain } from "../../../simulation/checkers/violation.js";
-import type { Answer, Delivery, GroupRules, Sent } from "./rocketmq-history.js";
+import type { Complain } from "../../../simulation/checkers/violation.ts";
+import type { Answer, Delivery, GroupRules, Sent } from "./rocketmq-history.ts";
 
 interface LedgerOptions {
   readonly groups: readonly GroupRules[];

@@ -1,8 +1,8 @@
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { SocketLife } from "../../../simulation/run/sim-client.js";
-import type { RocketmqCalls } from "./rocketmq-calls.js";
-import type { RocketmqLedger } from "./rocketmq-ledger.js";
-import type { RocketmqPlan } from "./rocketmq-plan.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { SocketLife } from "../../../simulation/run/sim-client.ts";
+import type { RocketmqCalls } from "./rocketmq-calls.ts";
+import type { RocketmqLedger } from "./rocketmq-ledger.ts";
+import type { RocketmqPlan } from "./rocketmq-plan.ts";
 
 /** What all clients of a run share. */
 export interface RocketmqRun {

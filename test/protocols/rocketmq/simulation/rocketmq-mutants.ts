@@ -1,14 +1,14 @@
-import { leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.ts";
 
 const mutant = mutantsOf("rocketmq");
 
-const LEASES = "core/broker/queues/dispatch/group-leases.js";
-const WATCH = "core/broker/queues/receipts/deadline-watch.js";
-const RECORD = "protocols/rocketmq/listener/message-record.js";
-const RECALL = "protocols/rocketmq/listener/recall.js";
-const RECEIVE = "protocols/rocketmq/listener/consume/receive.js";
-const SETTLE = "protocols/rocketmq/listener/consume/settle.js";
-const RENEWER = "protocols/rocketmq/listener/consume/renewer.js";
+const LEASES = "core/broker/queues/dispatch/group-leases.ts";
+const WATCH = "core/broker/queues/receipts/deadline-watch.ts";
+const RECORD = "protocols/rocketmq/listener/message-record.ts";
+const RECALL = "protocols/rocketmq/listener/recall.ts";
+const RECEIVE = "protocols/rocketmq/listener/consume/receive.ts";
+const SETTLE = "protocols/rocketmq/listener/consume/settle.ts";
+const RENEWER = "protocols/rocketmq/listener/consume/renewer.ts";
 
 /** Mistakes in the listener, and in the deadlines of leases. */
 export const rocketmqMutants: readonly Mutant[] = [
@@ -26,7 +26,7 @@ export const rocketmqMutants: readonly Mutant[] = [
     "lease.common = end;",
   ]),
   mutant("a snapshot lacks the deadlines of leases", [
-    "core/broker/queues/state/lease.js",
+    "core/broker/queues/state/lease.ts",
     "deadlines, ...jobs",
     "...jobs",
   ]),
@@ -65,7 +65,7 @@ export const rocketmqMutants: readonly Mutant[] = [
   ]),
   mutant("a recall goes to the first partition", [RECALL, "Number(partition)", "0"]),
   mutant("a producer is never asked about orphans", [
-    "protocols/rocketmq/listener/telemetry.js",
+    "protocols/rocketmq/listener/telemetry.ts",
     "detachFormer();",
     "detachProducer();",
   ]),

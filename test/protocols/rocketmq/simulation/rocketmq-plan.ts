@@ -1,7 +1,7 @@
-import { type FilterExpression, FilterType } from "../../../../src/protocols/rocketmq/listener/messages.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import { isTimeCertain, type Plan, type TopicPlan } from "../../../simulation/run/plan.js";
-import type { GroupRules } from "./rocketmq-history.js";
+import { type FilterExpression, FilterType } from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import { isTimeCertain, type Plan, type TopicPlan } from "../../../simulation/run/plan.ts";
+import type { GroupRules } from "./rocketmq-history.ts";
 
 export interface RocketmqGroup extends GroupRules {
   readonly filter: FilterExpression;

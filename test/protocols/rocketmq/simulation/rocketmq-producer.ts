@@ -10,11 +10,11 @@ import {
   protoTimeOf,
   TransactionResolution,
   TransactionSource,
-} from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { EPOCH_MS } from "../../../../src/testing/kernel/machine.js";
-import type { Sent } from "./rocketmq-history.js";
-import { RETRY_MS, type RocketmqLife } from "./rocketmq-life.js";
-import { TAGS, TOPIC } from "./rocketmq-plan.js";
+} from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { EPOCH_MS } from "../../../../src/testing/kernel/machine.ts";
+import type { Sent } from "./rocketmq-history.ts";
+import { RETRY_MS, type RocketmqLife } from "./rocketmq-life.ts";
+import { TAGS, TOPIC } from "./rocketmq-plan.ts";
 
 const KINDS = ["NORMAL", "FIFO", "FIFO", "DELAY", "TRANSACTION"] as const;
 type Kind = (typeof KINDS)[number];

@@ -2,26 +2,26 @@
  * The retry and dead-letter topics of RocketMQ, and the ways of both its protocols. Neither looks messages up by id or
  * key.
  */
-import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.js";
+import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.ts";
 import {
   awaitMark,
   createTopic,
   DERIVED_DOORS,
   deadLettersOf,
-} from "../../../simulation/run/permissions/grpc-repertoire.js";
+} from "../../../simulation/run/permissions/grpc-repertoire.ts";
 import {
   type Data,
   NO_NAMES,
   type Scene,
   type Trial,
   type Way,
-} from "../../../simulation/run/permissions/repertoire.js";
-import { rulesFeature } from "../../../simulation/run/permissions/rules-feature.js";
-import { anyHost, CALL_MS, socketOf, type Visitor } from "../../../simulation/run/permissions/visitor.js";
-import { RawClient } from "../support/raw-client.js";
-import { RemotingClient } from "../support/remoting-client.js";
-import { pullFrom, sendBack, subscribe } from "../support/remoting-pulls.js";
-import { signedHeaders } from "../support/signed-headers.js";
+} from "../../../simulation/run/permissions/repertoire.ts";
+import { rulesFeature } from "../../../simulation/run/permissions/rules-feature.ts";
+import { anyHost, CALL_MS, socketOf, type Visitor } from "../../../simulation/run/permissions/visitor.ts";
+import { RawClient } from "../support/raw-client.ts";
+import { RemotingClient } from "../support/remoting-client.ts";
+import { pullFrom, sendBack, subscribe } from "../support/remoting-pulls.ts";
+import { signedHeaders } from "../support/signed-headers.ts";
 
 const REMOTING_PORT = 9876;
 const NO_RETRY = -1;

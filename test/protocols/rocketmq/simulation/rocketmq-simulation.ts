@@ -1,11 +1,11 @@
-import { ROCKETMQ_REMOTING } from "../../../../src/protocols/rocketmq/model/rocketmq-settings.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { Plan } from "../../../simulation/run/plan.js";
-import type { ProtocolPlan, SimulatedProtocol } from "../../../simulation/run/simulated-protocol.js";
-import { RemotingClients } from "./remoting/remoting-clients.js";
-import { REMOTING_FLAGS, withRemoting } from "./remoting/remoting-plan.js";
-import { RocketmqClients } from "./rocketmq-clients.js";
-import { ROCKETMQ_FLAGS, withRocketmq } from "./rocketmq-plan.js";
+import { ROCKETMQ_REMOTING } from "../../../../src/protocols/rocketmq/model/rocketmq-settings.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { Plan } from "../../../simulation/run/plan.ts";
+import type { ProtocolPlan, SimulatedProtocol } from "../../../simulation/run/simulated-protocol.ts";
+import { RemotingClients } from "./remoting/remoting-clients.ts";
+import { REMOTING_FLAGS, withRemoting } from "./remoting/remoting-plan.ts";
+import { RocketmqClients } from "./rocketmq-clients.ts";
+import { ROCKETMQ_FLAGS, withRocketmq } from "./rocketmq-plan.ts";
 
 const name = "rocketmq";
 

@@ -8,10 +8,10 @@ import {
   MessageType,
   messagingService,
   protoTimeOf,
-} from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { EPOCH_MS } from "../../../../src/testing/kernel/machine.js";
-import type { Sent } from "../../../simulation/checkers/ledger/sent.js";
-import type { FeatureContext } from "../../../simulation/run/mix/feature.js";
+} from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { EPOCH_MS } from "../../../../src/testing/kernel/machine.ts";
+import type { Sent } from "../../../simulation/checkers/ledger/sent.ts";
+import type { FeatureContext } from "../../../simulation/run/mix/feature.ts";
 import {
   type Cast,
   complainOf,
@@ -22,9 +22,9 @@ import {
   pace,
   type RoleLife,
   type Stage,
-} from "../../../simulation/run/stage/stage.js";
-import { dialAll, RocketmqCalls } from "./rocketmq-calls.js";
-import { TAGS } from "./rocketmq-plan.js";
+} from "../../../simulation/run/stage/stage.ts";
+import { dialAll, RocketmqCalls } from "./rocketmq-calls.ts";
+import { TAGS } from "./rocketmq-plan.ts";
 
 /** The default of `ClientConfiguration` in the official Java client. */
 const ATTEMPTS = 3;

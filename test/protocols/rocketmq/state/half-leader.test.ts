@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { QuireError } from "../../../../src/base/errors.js";
-import { term } from "../../../../src/base/ids.js";
-import { MIB } from "../../../../src/base/limits.js";
-import { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
-import { installedModules } from "../../../../src/installed/state.js";
-import { recordCodec } from "../../../../src/node/record-codec.js";
-import { decodeHalfPage } from "../../../../src/protocols/rocketmq/state/half-captures.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { term } from "../../../../src/base/ids.ts";
+import { MIB } from "../../../../src/base/limits.ts";
+import { PartitionState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { installedModules } from "../../../../src/installed/state.ts";
+import { recordCodec } from "../../../../src/node/record-codec.ts";
+import { decodeHalfPage } from "../../../../src/protocols/rocketmq/state/half-captures.ts";
 import {
   type HalfMessage,
   type HalfOutcome,
   halfLimits,
-} from "../../../../src/protocols/rocketmq/state/half-messages-port.js";
-import { HalfState } from "../../../../src/protocols/rocketmq/state/half-state.js";
-import { LocalHalfMessages } from "../../../../src/protocols/rocketmq/state/local-half-messages.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { createLocalBroker } from "../../../support/local-broker.js";
-import { halfMessage } from "../support/half-message.js";
+} from "../../../../src/protocols/rocketmq/state/half-messages-port.ts";
+import { HalfState } from "../../../../src/protocols/rocketmq/state/half-state.ts";
+import { LocalHalfMessages } from "../../../../src/protocols/rocketmq/state/local-half-messages.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { createLocalBroker } from "../../../support/local-broker.ts";
+import { halfMessage } from "../support/half-message.ts";
 
 const AT = { topic: "orders", partition: 0 };
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import type { RawFields, RemotingClient, RemotingOptions } from "./remoting-client.js";
-import type { RawFrame } from "./remoting-frames.js";
+import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import type { RawFields, RemotingClient, RemotingOptions } from "./remoting-client.ts";
+import type { RawFrame } from "./remoting-frames.ts";
 
 export interface ConsumerOptions {
   readonly group?: string;

@@ -1,5 +1,5 @@
-import type { HalfMessage } from "../../../../src/protocols/rocketmq/state/half-messages-port.js";
-import { batchOf } from "../../../support/batches.js";
+import type { HalfMessage } from "../../../../src/protocols/rocketmq/state/half-messages-port.ts";
+import { batchOf } from "../../../support/batches.ts";
 
 const record = batchOf(["body"]).body.toString("base64");
 

@@ -1,12 +1,12 @@
-import type { Topic } from "../../../../src/client/index.js";
+import type { Topic } from "../../../../src/client/index.ts";
 import {
   ClientType,
   type Init,
   MessageType,
   type SystemProperties,
   TransactionResolution,
-} from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { codeOf, type RawClient } from "./raw-client.js";
+} from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { codeOf, type RawClient } from "./raw-client.ts";
 
 const LIMITS = { timeoutMs: 3_000 };
 

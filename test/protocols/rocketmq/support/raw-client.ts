@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Metadata } from "@grpc/grpc-js";
-import type { Clock } from "../../../../src/base/ports.js";
+import type { Clock } from "../../../../src/base/ports.ts";
 import {
   Code,
   type Init,
@@ -12,10 +12,10 @@ import {
   type Status,
   type TelemetryCommand,
   type UnaryName,
-} from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { callUnary, openBidi, openServerStream } from "../../../../src/wire/call.js";
-import type { UnaryMethod } from "../../../../src/wire/method.js";
-import type { Channel } from "../../../../src/wire/transport.js";
+} from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { callUnary, openBidi, openServerStream } from "../../../../src/wire/call.ts";
+import type { UnaryMethod } from "../../../../src/wire/method.ts";
+import type { Channel } from "../../../../src/wire/transport.ts";
 
 export interface RawOptions {
   readonly clientId?: string;

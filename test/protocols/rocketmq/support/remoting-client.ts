@@ -1,6 +1,6 @@
 import type { Duplex } from "node:stream";
-import { RequestCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { frameBytes, parseFrame, propertiesText, type RawFrame, signedFields, type Texts } from "./remoting-frames.js";
+import { RequestCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { frameBytes, parseFrame, propertiesText, type RawFrame, signedFields, type Texts } from "./remoting-frames.ts";
 
 export interface RemotingOptions {
   /** Signs every request. */

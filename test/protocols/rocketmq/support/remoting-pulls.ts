@@ -1,9 +1,9 @@
 /** The requests with which a Remoting consumer reads and returns messages. */
 import assert from "node:assert/strict";
 import { connect } from "node:net";
-import { RequestCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { type RawFields, RemotingClient } from "./remoting-client.js";
-import { parseMessages, type RawFrame, type RawMessage } from "./remoting-frames.js";
+import { RequestCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { type RawFields, RemotingClient } from "./remoting-client.ts";
+import { parseMessages, type RawFrame, type RawMessage } from "./remoting-frames.ts";
 
 export const remotingOverTcp = (address = ""): RemotingClient =>
   new RemotingClient(connect({ host: "127.0.0.1", port: Number(address.split(":")[1]), noDelay: true }));

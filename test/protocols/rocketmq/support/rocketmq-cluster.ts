@@ -1,9 +1,9 @@
-import { brokerConfigs, hostOf } from "../../../../src/testing/broker-configs.js";
-import { MemoryCluster } from "../../../../src/testing/memory-cluster.js";
-import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
-import { until } from "../../../support/until.js";
-import { RawClient, type RawOptions } from "./raw-client.js";
-import { RemotingClient, type RemotingOptions } from "./remoting-client.js";
+import { brokerConfigs, hostOf } from "../../../../src/testing/broker-configs.ts";
+import { MemoryCluster } from "../../../../src/testing/memory-cluster.ts";
+import { clientChannelOptions } from "../../../../src/wire/channel-options.ts";
+import { until } from "../../../support/until.ts";
+import { RawClient, type RawOptions } from "./raw-client.ts";
+import { RemotingClient, type RemotingOptions } from "./remoting-client.ts";
 
 const STEP_MS = 250;
 

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
-import { Guide } from "../../../support/guide.js";
-import { InProcessCluster } from "../../../support/in-process-cluster.js";
-import { until, WAIT_MS_MAX } from "../../../support/until.js";
+import { Guide } from "../../../support/guide.ts";
+import { InProcessCluster } from "../../../support/in-process-cluster.ts";
+import { until, WAIT_MS_MAX } from "../../../support/until.ts";
 
 const guide = new Guide("docs/move-in/rocketmq.md");
 

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { KIB, MIB } from "../../../../src/base/limits.js";
-import { stateKinds } from "../../../../src/installed/state-kinds.js";
-import { HalfBackupCalls } from "../../../../src/protocols/rocketmq/client/half-backup-calls.js";
-import { createBackup } from "../../../../src/tools/backup/create-backup.js";
-import { Destination } from "../../../../src/tools/backup/destination.js";
-import { filesOf } from "../../../../src/tools/backup/manifest.js";
-import { planRestore } from "../../../../src/tools/backup/restore-plan.js";
-import { pointAt } from "../../../../src/tools/backup/restore-point.js";
-import { runRestore } from "../../../../src/tools/backup/run-restore.js";
-import { MemoryStore } from "../../../core/object-store/memory-store.js";
-import { halfProducer, sortedValues } from "../support/half-producer.js";
-import { startRocketmqCluster } from "../support/rocketmq-cluster.js";
+import { KIB, MIB } from "../../../../src/base/limits.ts";
+import { stateKinds } from "../../../../src/installed/state-kinds.ts";
+import { HalfBackupCalls } from "../../../../src/protocols/rocketmq/client/half-backup-calls.ts";
+import { createBackup } from "../../../../src/tools/backup/create-backup.ts";
+import { Destination } from "../../../../src/tools/backup/destination.ts";
+import { filesOf } from "../../../../src/tools/backup/manifest.ts";
+import { planRestore } from "../../../../src/tools/backup/restore-plan.ts";
+import { pointAt } from "../../../../src/tools/backup/restore-point.ts";
+import { runRestore } from "../../../../src/tools/backup/run-restore.ts";
+import { MemoryStore } from "../../../core/object-store/memory-store.ts";
+import { halfProducer, sortedValues } from "../support/half-producer.ts";
+import { startRocketmqCluster } from "../support/rocketmq-cluster.ts";
 
 const { signal } = new AbortController();
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { TransactionList } from "../../../../src/client/index.js";
-import type { HalfMessagesAnswer } from "../../../../src/protocols/rocketmq/web/rocketmq-answers.js";
-import { MARKUP } from "../../../console/web/mock-queues.js";
-import { NOW_MS, openConsole, PHONE } from "../../../console/web/open-console.js";
-import { withoutBrowser } from "../../../support/browser.js";
+import type { TransactionList } from "../../../../src/client/index.ts";
+import type { HalfMessagesAnswer } from "../../../../src/protocols/rocketmq/web/rocketmq-answers.ts";
+import { MARKUP } from "../../../console/web/mock-queues.ts";
+import { NOW_MS, openConsole, PHONE } from "../../../console/web/open-console.ts";
+import { withoutBrowser } from "../../../support/browser.ts";
 
 const options = { skip: withoutBrowser };
 

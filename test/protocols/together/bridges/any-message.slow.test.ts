@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import kafkajs from "kafkajs";
-import * as fc from "../../../support/fast-check.js";
-import { until } from "../../../support/until.js";
-import { FiveClients, type Headers } from "./five-clients.js";
+import * as fc from "../../../support/fast-check.ts";
+import { until } from "../../../support/until.ts";
+import { FiveClients, type Headers } from "./five-clients.ts";
 
 const seed = Number(process.env["TEST_BRIDGE_SEED"] ?? 1);
 const MESSAGES = 60;

@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { servedQueueCommand } from "../../../../src/base/queues/served-queue-guards.js";
-import { shownKind, shownName } from "../../../../src/base/topics/display-name.js";
-import { text } from "../../../../src/client/index.js";
-import { ReusedQuire } from "../../../support/reused-quire.js";
-import { until } from "../../../support/until.js";
-import { pullMessages, remotingOverTcp, sendBack, subscribe } from "../../rocketmq/support/remoting-pulls.js";
-import { FiveClients } from "./five-clients.js";
+import { servedQueueCommand } from "../../../../src/base/queues/served-queue-guards.ts";
+import { shownKind, shownName } from "../../../../src/base/topics/display-name.ts";
+import { text } from "../../../../src/client/index.ts";
+import { ReusedQuire } from "../../../support/reused-quire.ts";
+import { until } from "../../../support/until.ts";
+import { pullMessages, remotingOverTcp, sendBack, subscribe } from "../../rocketmq/support/remoting-pulls.ts";
+import { FiveClients } from "./five-clients.ts";
 
 const QUEUE = "Bob's new_orders";
 const reused = new ReusedQuire();

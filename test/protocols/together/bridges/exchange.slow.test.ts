@@ -2,17 +2,17 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { LocalView } from "../../../../src/core/cluster/local-view.js";
-import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.js";
-import { jsonOfTable, tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
-import { KnownTopology } from "../../../../src/protocols/amqp/service/topology/known-topology.js";
-import { ExchangeLink } from "../../../../src/protocols/mqtt/service/crossing/exchange-link.js";
-import { AuthorRights } from "../../../../src/server/security/author-rights.js";
-import { hostOf } from "../../../../src/testing/broker-configs.js";
-import { persistent } from "../../mqtt/support/mqtt-scenario.js";
-import { Closed, RawClient as MqttClient, publishPacket } from "../../mqtt/support/raw-client.js";
-import { expiringTo, type Stage, startStage } from "../permissions/stage.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { LocalView } from "../../../../src/core/cluster/local-view.ts";
+import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.ts";
+import { jsonOfTable, tableOfJson } from "../../../../src/protocols/amqp/model/table-json.ts";
+import { KnownTopology } from "../../../../src/protocols/amqp/service/topology/known-topology.ts";
+import { ExchangeLink } from "../../../../src/protocols/mqtt/service/crossing/exchange-link.ts";
+import { AuthorRights } from "../../../../src/server/security/author-rights.ts";
+import { hostOf } from "../../../../src/testing/broker-configs.ts";
+import { persistent } from "../../mqtt/support/mqtt-scenario.ts";
+import { Closed, RawClient as MqttClient, publishPacket } from "../../mqtt/support/raw-client.ts";
+import { expiringTo, type Stage, startStage } from "../permissions/stage.ts";
 
 type User = Stage["admin"];
 

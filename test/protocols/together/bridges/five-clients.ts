@@ -2,12 +2,12 @@
 import amqplib from "amqplib";
 import kafkajs from "kafkajs";
 import { Producer, SimpleConsumer } from "rocketmq-client-nodejs";
-import { systemClock } from "../../../../src/base/system-ports.js";
-import { type Quire, text } from "../../../../src/client/index.js";
-import { STEADY_LEADERS } from "../../../support/in-process-cluster.js";
-import { until, WAIT_MS_MAX } from "../../../support/until.js";
-import { ShareClient, Type } from "../../kafka/listener/share-groups/share-client.js";
-import { MqttCluster } from "../../mqtt/support/mqtt-cluster.js";
+import { systemClock } from "../../../../src/base/system-ports.ts";
+import { type Quire, text } from "../../../../src/client/index.ts";
+import { STEADY_LEADERS } from "../../../support/in-process-cluster.ts";
+import { until, WAIT_MS_MAX } from "../../../support/until.ts";
+import { ShareClient, Type } from "../../kafka/listener/share-groups/share-client.ts";
+import { MqttCluster } from "../../mqtt/support/mqtt-cluster.ts";
 
 export interface Sent {
   readonly key: string | Buffer;

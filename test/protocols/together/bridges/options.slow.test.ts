@@ -5,17 +5,17 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { text } from "../../../../src/client/index.js";
-import { until } from "../../../support/until.js";
-import { persistent } from "../../mqtt/support/mqtt-scenario.js";
-import { pullFrom, remotingOverTcp } from "../../rocketmq/support/remoting-pulls.js";
-import { FiveClients, type Receive } from "./five-clients.js";
+import { text } from "../../../../src/client/index.ts";
+import { until } from "../../../support/until.ts";
+import { persistent } from "../../mqtt/support/mqtt-scenario.ts";
+import { pullFrom, remotingOverTcp } from "../../rocketmq/support/remoting-pulls.ts";
+import { FiveClients, type Receive } from "./five-clients.ts";
 
 const [delayMs, ttlMs, priority] = [3_600_000, 1_000, 5];
 const headers = { "mqtt-retain": "true" };
 
 function tableOfManual(): Record<string, string[]> {
-  const page = readFileSync(new URL("../../../../../docs/build/protocols.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../../docs/build/protocols.md", import.meta.url), "utf8");
   const rows = /^\| Target .*?\n\n/ms.exec(page)?.[0].trim().split("\n").slice(2) ?? [];
   return Object.fromEntries(
     rows.map((row) => row.slice(2, -2).split(" | ")).map(([target, ...cells]) => [target, cells]),

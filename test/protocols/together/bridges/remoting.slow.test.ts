@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import kafkajs from "kafkajs";
-import { until } from "../../../support/until.js";
-import type { RemotingClient } from "../../rocketmq/support/remoting-client.js";
-import { pullFrom, pullMessages, remotingOverTcp, sendBack, subscribe } from "../../rocketmq/support/remoting-pulls.js";
-import { FiveClients } from "./five-clients.js";
+import { until } from "../../../support/until.ts";
+import type { RemotingClient } from "../../rocketmq/support/remoting-client.ts";
+import { pullFrom, pullMessages, remotingOverTcp, sendBack, subscribe } from "../../rocketmq/support/remoting-pulls.ts";
+import { FiveClients } from "./five-clients.ts";
 
 const { GZIP } = kafkajs.CompressionTypes;
 

@@ -1,20 +1,20 @@
 /** A sender and a consumer of each protocol, for an in-memory cluster with one partition. */
 import assert from "node:assert/strict";
-import type { Quire } from "../../../../src/client/index.js";
-import { textField } from "../../../../src/protocols/amqp/model/field-table.js";
-import { FetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
-import { ProduceClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/produce.js";
-import { KafkaConnection } from "../../../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
-import { DEFAULT_MQTT_TOPIC } from "../../../../src/protocols/mqtt/model/mapping.js";
-import { hostOf } from "../../../../src/testing/broker-configs.js";
-import type { MemoryCluster } from "../../../../src/testing/memory-cluster.js";
-import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
-import { kafkaBatch, kafkaRecord } from "../../../support/kafka-records.js";
-import { RawClient as AmqpClient } from "../../amqp/support/raw-client.js";
-import { RawClient as MqttClient } from "../../mqtt/support/raw-client.js";
-import { RawClient as RocketmqClient } from "../../rocketmq/support/raw-client.js";
-import { RemotingClient } from "../../rocketmq/support/remoting-client.js";
-import { pullFrom } from "../../rocketmq/support/remoting-pulls.js";
+import type { Quire } from "../../../../src/client/index.ts";
+import { textField } from "../../../../src/protocols/amqp/model/field-table.ts";
+import { FetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
+import { ProduceClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/produce.ts";
+import { KafkaConnection } from "../../../../src/protocols/kafka/tools/wire-client/kafka-connection.ts";
+import { DEFAULT_MQTT_TOPIC } from "../../../../src/protocols/mqtt/model/mapping.ts";
+import { hostOf } from "../../../../src/testing/broker-configs.ts";
+import type { MemoryCluster } from "../../../../src/testing/memory-cluster.ts";
+import { clientChannelOptions } from "../../../../src/wire/channel-options.ts";
+import { kafkaBatch, kafkaRecord } from "../../../support/kafka-records.ts";
+import { RawClient as AmqpClient } from "../../amqp/support/raw-client.ts";
+import { RawClient as MqttClient } from "../../mqtt/support/raw-client.ts";
+import { RawClient as RocketmqClient } from "../../rocketmq/support/raw-client.ts";
+import { RemotingClient } from "../../rocketmq/support/remoting-client.ts";
+import { pullFrom } from "../../rocketmq/support/remoting-pulls.ts";
 
 const BODY = "x".repeat(1_024);
 

@@ -4,12 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { SegmentedLog } from "../../../../src/core/storage/segments/segmented-log.js";
-import { brokerConfigs } from "../../../../src/testing/broker-configs.js";
-import { Inode } from "../../../../src/testing/disk/inode.js";
-import { MemoryCluster } from "../../../../src/testing/memory-cluster.js";
-import { Endpoint } from "../../../../src/testing/network/endpoint.js";
-import { LONE_CLIENTS } from "./lone-clients.js";
+import { SegmentedLog } from "../../../../src/core/storage/segments/segmented-log.ts";
+import { brokerConfigs } from "../../../../src/testing/broker-configs.ts";
+import { Inode } from "../../../../src/testing/disk/inode.ts";
+import { MemoryCluster } from "../../../../src/testing/memory-cluster.ts";
+import { Endpoint } from "../../../../src/testing/network/endpoint.ts";
+import { LONE_CLIENTS } from "./lone-clients.ts";
 
 /** The pause after each message. The first is that of a queue in the benchmark of the ordinary day. */
 const PAUSES_MS = [20, 500] as const;

@@ -4,11 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { type ConnectionOptions, connect } from "node:tls";
-import { splitAddress } from "../../../../src/base/address.js";
-import { limits } from "../../../../src/base/limits.js";
-import { textField } from "../../../../src/protocols/amqp/model/field-table.js";
-import { Closed, type OpenOptions, RawClient } from "../../amqp/support/raw-client.js";
-import { type Driver, Refusal, type RefusalKind, type Subscription } from "./driver.js";
+import { splitAddress } from "../../../../src/base/address.ts";
+import { limits } from "../../../../src/base/limits.ts";
+import { textField } from "../../../../src/protocols/amqp/model/field-table.ts";
+import { Closed, type OpenOptions, RawClient } from "../../amqp/support/raw-client.ts";
+import { type Driver, Refusal, type RefusalKind, type Subscription } from "./driver.ts";
 
 const WRITES = 1;
 const READS = 2;

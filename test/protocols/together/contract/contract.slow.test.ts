@@ -2,16 +2,16 @@
 import assert from "node:assert/strict";
 import { get } from "node:https";
 import { after, before, mock, test } from "node:test";
-import { KIB, limits, MIB } from "../../../../src/base/limits.js";
-import { LoginThrottle } from "../../../../src/server/security/logins/login-throttle.js";
-import { BALANCER, ContractCluster } from "../../../support/contract-cluster.js";
-import { until } from "../../../support/until.js";
-import { binaryHeader, TEXT_HEADER } from "../../../wire/proxy/headers.js";
-import type { Driver, Subscription } from "./driver.js";
-import { drivers } from "./drivers.js";
-import { grpcCallsDriver } from "./grpc-drivers.js";
-import { rocketmqDriver } from "./rocketmq-driver.js";
-import { type Outcome, outcomeOf, Scene } from "./scene.js";
+import { KIB, limits, MIB } from "../../../../src/base/limits.ts";
+import { LoginThrottle } from "../../../../src/server/security/logins/login-throttle.ts";
+import { BALANCER, ContractCluster } from "../../../support/contract-cluster.ts";
+import { until } from "../../../support/until.ts";
+import { binaryHeader, TEXT_HEADER } from "../../../wire/proxy/headers.ts";
+import type { Driver, Subscription } from "./driver.ts";
+import { drivers } from "./drivers.ts";
+import { grpcCallsDriver } from "./grpc-drivers.ts";
+import { rocketmqDriver } from "./rocketmq-driver.ts";
+import { type Outcome, outcomeOf, Scene } from "./scene.ts";
 
 const LARGE = "x".repeat(MIB - KIB);
 /** One record that takes a minute of the quota. The next one therefore waits until the claim removes the quota. */

@@ -3,9 +3,9 @@
  * connects again.
  */
 
-import type { Permission } from "../../../../src/base/access/access.js";
-import type { Quire } from "../../../../src/client/index.js";
-import type { Certificate } from "../../../support/contract-cluster.js";
+import type { Permission } from "../../../../src/base/access/access.ts";
+import type { Quire } from "../../../../src/client/index.ts";
+import type { Certificate } from "../../../support/contract-cluster.ts";
 
 export interface Driver {
   readonly name: string;

@@ -1,10 +1,10 @@
-import { amqpDriver } from "./amqp-driver.js";
-import type { Driver } from "./driver.js";
-import { grpcAnyBrokerDriver, grpcCallsDriver, grpcLeaderDriver } from "./grpc-drivers.js";
-import { kafkaDriver } from "./kafka-driver.js";
-import { mqttDriver } from "./mqtt-driver.js";
-import { remotingDriver } from "./remoting-driver.js";
-import { rocketmqDriver } from "./rocketmq-driver.js";
+import { amqpDriver } from "./amqp-driver.ts";
+import type { Driver } from "./driver.ts";
+import { grpcAnyBrokerDriver, grpcCallsDriver, grpcLeaderDriver } from "./grpc-drivers.ts";
+import { kafkaDriver } from "./kafka-driver.ts";
+import { mqttDriver } from "./mqtt-driver.ts";
+import { remotingDriver } from "./remoting-driver.ts";
+import { rocketmqDriver } from "./rocketmq-driver.ts";
 
 export const drivers: readonly Driver[] = [
   grpcCallsDriver,

@@ -1,12 +1,12 @@
 import { on } from "node:events";
 import * as grpc from "@grpc/grpc-js";
-import type { QuireError } from "../../../../src/base/errors.js";
-import { MIB } from "../../../../src/base/limits.js";
-import type { Init, StatusMessage } from "../../../../src/wire/messages/messages.js";
-import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "../../../../src/wire/method.js";
-import { fromGrpcError, fromStatus, isGrpcLimit } from "../../../../src/wire/status.js";
-import { WAIT_MS_MAX } from "../../../support/until.js";
-import { type ConnectOptions, Refusal, type RefusalKind } from "./driver.js";
+import type { QuireError } from "../../../../src/base/errors.ts";
+import { MIB } from "../../../../src/base/limits.ts";
+import type { Init, StatusMessage } from "../../../../src/wire/messages/messages.ts";
+import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "../../../../src/wire/method.ts";
+import { fromGrpcError, fromStatus, isGrpcLimit } from "../../../../src/wire/status.ts";
+import { WAIT_MS_MAX } from "../../../support/until.ts";
+import { type ConnectOptions, Refusal, type RefusalKind } from "./driver.ts";
 
 const CHANNEL_OPTIONS: grpc.ChannelOptions = {
   "grpc.use_local_subchannel_pool": 1,

@@ -1,13 +1,13 @@
 /** gRPC has three ways to write and read, which apply permissions, quotas and limits at different places. */
 
-import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.js";
-import type { RecordBatch } from "../../../../src/wire/messages/messages.js";
-import { fetchService, produceService } from "../../../../src/wire/services.js";
-import { batchOf } from "../../../support/batches.js";
-import { WAIT_MS_MAX } from "../../../support/until.js";
-import type { Driver, Subscription } from "./driver.js";
-import { check, GrpcConnection } from "./grpc-connection.js";
-import { subscriptionsByPolling } from "./polling.js";
+import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.ts";
+import type { RecordBatch } from "../../../../src/wire/messages/messages.ts";
+import { fetchService, produceService } from "../../../../src/wire/services.ts";
+import { batchOf } from "../../../support/batches.ts";
+import { WAIT_MS_MAX } from "../../../support/until.ts";
+import type { Driver, Subscription } from "./driver.ts";
+import { check, GrpcConnection } from "./grpc-connection.ts";
+import { subscriptionsByPolling } from "./polling.ts";
 
 const FETCH_WAIT_MS = 60_000;
 

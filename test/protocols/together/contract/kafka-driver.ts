@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { QuireError } from "../../../../src/base/errors.js";
-import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.js";
-import { FetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
-import { ProduceClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/produce.js";
-import { KafkaConnection } from "../../../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
-import { saslLogin } from "../../../../src/protocols/kafka/tools/wire-client/sasl-login.js";
-import { kafkaBatch, kafkaRecord, recordsOfKafkaBatch } from "../../../support/kafka-records.js";
-import { WAIT_MS_MAX } from "../../../support/until.js";
-import { type Driver, Refusal, type RefusalKind } from "./driver.js";
-import { subscriptionsByPolling } from "./polling.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { FetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
+import { ProduceClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/produce.ts";
+import { KafkaConnection } from "../../../../src/protocols/kafka/tools/wire-client/kafka-connection.ts";
+import { saslLogin } from "../../../../src/protocols/kafka/tools/wire-client/sasl-login.ts";
+import { kafkaBatch, kafkaRecord, recordsOfKafkaBatch } from "../../../support/kafka-records.ts";
+import { WAIT_MS_MAX } from "../../../support/until.ts";
+import { type Driver, Refusal, type RefusalKind } from "./driver.ts";
+import { subscriptionsByPolling } from "./polling.ts";
 
 const KINDS: Readonly<Record<number, RefusalKind>> = {
   [ErrorCode.TOPIC_AUTHORIZATION_FAILED]: "denied",

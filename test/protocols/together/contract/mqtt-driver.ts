@@ -1,10 +1,10 @@
 /** The name of the topic is also an MQTT name, which is mapped to it. */
 import assert from "node:assert/strict";
 import { connect } from "node:tls";
-import { splitAddress } from "../../../../src/base/address.js";
-import { Code } from "../../../../src/protocols/mqtt/listener/reason-codes.js";
-import { Closed, RawClient } from "../../mqtt/support/raw-client.js";
-import { type Driver, Refusal, type RefusalKind, type Subscription } from "./driver.js";
+import { splitAddress } from "../../../../src/base/address.ts";
+import { Code } from "../../../../src/protocols/mqtt/listener/reason-codes.ts";
+import { Closed, RawClient } from "../../mqtt/support/raw-client.ts";
+import { type Driver, Refusal, type RefusalKind, type Subscription } from "./driver.ts";
 
 type Kinds = Readonly<Record<number, RefusalKind>>;
 

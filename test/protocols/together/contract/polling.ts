@@ -1,4 +1,4 @@
-import type { Client, Subscription } from "./driver.js";
+import type { Client, Subscription } from "./driver.ts";
 
 /** Returns the values of one batch, or none if `waits` is false or the wait has ended. */
 type Poll = (offset: number, options: { readonly waits: boolean }) => Promise<string[]>;

@@ -1,12 +1,12 @@
 /** Its pulls carry their subscription, so they need no heartbeat. */
 import assert from "node:assert/strict";
 import { connect } from "node:tls";
-import { splitAddress } from "../../../../src/base/address.js";
-import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { ConnectionClosed, RemotingClient } from "../../rocketmq/support/remoting-client.js";
-import { parseMessages, type RawFrame } from "../../rocketmq/support/remoting-frames.js";
-import { type Driver, Refusal, type RefusalKind } from "./driver.js";
-import { subscriptionsByPolling } from "./polling.js";
+import { splitAddress } from "../../../../src/base/address.ts";
+import { RequestCode, ResponseCode } from "../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { ConnectionClosed, RemotingClient } from "../../rocketmq/support/remoting-client.ts";
+import { parseMessages, type RawFrame } from "../../rocketmq/support/remoting-frames.ts";
+import { type Driver, Refusal, type RefusalKind } from "./driver.ts";
+import { subscriptionsByPolling } from "./polling.ts";
 
 const KINDS: Readonly<Record<number, RefusalKind>> = {
   [ResponseCode.MESSAGE_ILLEGAL]: "too-large",

@@ -1,10 +1,10 @@
 /** Each subscription has a group of its own, so that it gets all records. */
 import assert from "node:assert/strict";
-import { Code, messagingService, type Status } from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { signedHeaders } from "../../rocketmq/support/signed-headers.js";
-import { type Driver, Refusal, type RefusalKind } from "./driver.js";
-import { GrpcConnection } from "./grpc-connection.js";
-import { subscriptionsByPolling } from "./polling.js";
+import { Code, messagingService, type Status } from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { signedHeaders } from "../../rocketmq/support/signed-headers.ts";
+import { type Driver, Refusal, type RefusalKind } from "./driver.ts";
+import { GrpcConnection } from "./grpc-connection.ts";
+import { subscriptionsByPolling } from "./polling.ts";
 
 const KINDS: Readonly<Record<number, RefusalKind>> = {
   [Code.UNAUTHORIZED]: "unauthenticated",

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { portOf } from "../../../../src/base/address.js";
-import { BALANCER, type ContractCluster, NODE_IDS } from "../../../support/contract-cluster.js";
-import { TcpProxy } from "../../../support/tcp-proxy.js";
-import { until } from "../../../support/until.js";
-import { type Client, type Credentials, type Driver, Refusal, type RefusalKind } from "./driver.js";
-import { grpcCallsDriver } from "./grpc-drivers.js";
+import { portOf } from "../../../../src/base/address.ts";
+import { BALANCER, type ContractCluster, NODE_IDS } from "../../../support/contract-cluster.ts";
+import { TcpProxy } from "../../../support/tcp-proxy.ts";
+import { until } from "../../../support/until.ts";
+import { type Client, type Credentials, type Driver, Refusal, type RefusalKind } from "./driver.ts";
+import { grpcCallsDriver } from "./grpc-drivers.ts";
 
 export interface User {
   readonly name: string;

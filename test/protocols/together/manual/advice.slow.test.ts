@@ -4,10 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseCommandLine } from "../../../../src/cli/command-line/run-command-line.js";
-import { type Command, commands } from "./command-table.js";
-import { adviceIn, type CommandLine, isPlaceholder, optionOf, takesValue } from "./find-advice.js";
-import { type UserText, userTexts } from "./user-texts.js";
+import { parseCommandLine } from "../../../../src/cli/command-line/run-command-line.ts";
+import { type Command, commands } from "./command-table.ts";
+import { adviceIn, type CommandLine, isPlaceholder, optionOf, takesValue } from "./find-advice.ts";
+import { type UserText, userTexts } from "./user-texts.ts";
 
 /** Flags that no table of options has, by their program. */
 const OTHER_FLAGS = Object.values({

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { loadCommands } from "../../../../src/cli/command-line/load-commands.js";
-import { alertRules } from "../../../deploy/alert-scenario.js";
+import { loadCommands } from "../../../../src/cli/command-line/load-commands.ts";
+import { alertRules } from "../../../deploy/alert-scenario.ts";
 
 test("the first steps name commands that exist", async () => {
   for (const { alert, annotations } of alertRules) {

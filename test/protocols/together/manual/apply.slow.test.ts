@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { InProcessCluster } from "../../../support/in-process-cluster.js";
-import { ReusedQuire } from "../../../support/reused-quire.js";
+import { InProcessCluster } from "../../../support/in-process-cluster.ts";
+import { ReusedQuire } from "../../../support/reused-quire.ts";
 
 const PASSWORD = "correct horse";
 

@@ -1,7 +1,7 @@
 /** Lists all commands, by calling their builders with an object that records what yargs would get. */
 import type { Argv, CommandModule, Options } from "yargs";
-import { nameOf } from "../../../../src/cli/command-line/command.js";
-import { loadCommands } from "../../../../src/cli/command-line/load-commands.js";
+import { nameOf } from "../../../../src/cli/command-line/command.ts";
+import { loadCommands } from "../../../../src/cli/command-line/load-commands.ts";
 
 export interface Command {
   /** All its words: `topic create`. */

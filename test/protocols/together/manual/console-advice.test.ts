@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { adviceOf } from "../../../../src/console/web/model/advice.js";
+import { adviceOf } from "../../../../src/console/web/model/advice.ts";
 
 const sourcesOf = (pattern: RegExp): string[] =>
   readdirSync("src", { recursive: true, encoding: "utf8" })

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { referencePages } from "../../../../scripts/docs/reference-pages.js";
+import { referencePages } from "../../../../scripts/docs/reference-pages.ts";
 
 const pages = [
   "README.md",

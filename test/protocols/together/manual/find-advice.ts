@@ -1,6 +1,6 @@
 /** Finds the command lines and the bare flags in a text. */
-import { beginsCommand, type Command, commands } from "./command-table.js";
-import { HOLE, type UserText } from "./user-texts.js";
+import { beginsCommand, type Command, commands } from "./command-table.ts";
+import { HOLE, type UserText } from "./user-texts.ts";
 
 export interface CommandLine {
   /** The words of the command, or of a group of commands. */

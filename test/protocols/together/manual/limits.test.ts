@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { TRIALS } from "../../../../scripts/limits/trials.js";
+import { TRIALS } from "../../../../scripts/limits/trials.ts";
 
 test("docs/reference/limits.md has a row for each trial, with the limit of the code", () => {
   const rows = readFileSync("docs/reference/limits.md", "utf8").matchAll(

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { blocksOf } from "../../../support/guide.js";
+import { blocksOf } from "../../../support/guide.ts";
 
 /** Blocks in any other language are programs. */
 const NOT_PROGRAMS = ["", "sh", "text", "json", "yaml", "properties", "sql"];

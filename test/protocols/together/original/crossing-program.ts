@@ -1,10 +1,10 @@
 /** The part of `npm run suite mqtt -- --only original` that needs AMQP. */
-import { freePorts } from "../../../../src/tools/local-cluster/free-ports.js";
-import { RabbitmqNode } from "../../../amqp-clients/rabbitmq/rabbitmq-node.js";
-import { stageTest } from "../../../mqtt-clients/mqtt-stage.js";
-import { findDifferences, searchOf } from "../../../support/finder/find-differences.js";
-import { CLIENT_FOLDER } from "../../../support/outside-clients/client-stage.js";
-import { crossingSubject } from "./crossing-subject.js";
+import { freePorts } from "../../../../src/tools/local-cluster/free-ports.ts";
+import { RabbitmqNode } from "../../../amqp-clients/rabbitmq/rabbitmq-node.ts";
+import { stageTest } from "../../../mqtt-clients/mqtt-stage.ts";
+import { findDifferences, searchOf } from "../../../support/finder/find-differences.ts";
+import { CLIENT_FOLDER } from "../../../support/outside-clients/client-stage.ts";
+import { crossingSubject } from "./crossing-subject.ts";
 
 const [plugin = "", ...amqp] = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
 

@@ -1,12 +1,12 @@
 import { connect } from "node:net";
 import { crc32 } from "node:zlib";
-import { splitAddress } from "../../../../src/base/address.js";
-import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.js";
-import type { AmqpPublish, CrossingAnswer, CrossingStep } from "../../../mqtt-clients/original/crossing-step.js";
-import { payloadOf, Side } from "../../../mqtt-clients/original/side.js";
-import { type Connect, MATCH, type Step } from "../../../mqtt-clients/original/step.js";
-import { until } from "../../../support/until.js";
-import { RawClient, type Received } from "../../amqp/support/raw-client.js";
+import { splitAddress } from "../../../../src/base/address.ts";
+import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.ts";
+import type { AmqpPublish, CrossingAnswer, CrossingStep } from "../../../mqtt-clients/original/crossing-step.ts";
+import { payloadOf, Side } from "../../../mqtt-clients/original/side.ts";
+import { type Connect, MATCH, type Step } from "../../../mqtt-clients/original/step.ts";
+import { until } from "../../../support/until.ts";
+import { RawClient, type Received } from "../../amqp/support/raw-client.ts";
 
 export interface Listeners {
   readonly mqtt: readonly string[];

@@ -1,6 +1,6 @@
-import type { AmqpPublish, CrossingStep, Field } from "../../../mqtt-clients/original/crossing-step.js";
-import { type Drawing, ROOT } from "../../../mqtt-clients/original/drawing.js";
-import { type Connect, type Content, MATCH } from "../../../mqtt-clients/original/step.js";
+import type { AmqpPublish, CrossingStep, Field } from "../../../mqtt-clients/original/crossing-step.ts";
+import { type Drawing, ROOT } from "../../../mqtt-clients/original/drawing.ts";
+import { type Connect, type Content, MATCH } from "../../../mqtt-clients/original/step.ts";
 
 const KEY = ROOT.replace("/", ".");
 const PLAIN_LEVELS = ["", "/a", "/a/b", "/a/", "//b", "/é 😀", "/v1.2/a"];

@@ -1,12 +1,12 @@
-import type { CrossingStep } from "../../../mqtt-clients/original/crossing-step.js";
-import { Drawing } from "../../../mqtt-clients/original/drawing.js";
-import { DEFAULT_PROFILE } from "../../../mqtt-clients/original/profiles.js";
-import { RABBITMQ_ROWS } from "../../../mqtt-clients/original/rabbitmq-rows.js";
-import { withDeadline } from "../../../mqtt-clients/original/with-deadline.js";
-import type { Pair } from "../../../support/finder/mismatch.js";
-import { onBoth, type Subject } from "../../../support/finder/subject.js";
-import { CrossingSide, type Listeners } from "./crossing-side.js";
-import { crossingSteps } from "./crossing-steps.js";
+import type { CrossingStep } from "../../../mqtt-clients/original/crossing-step.ts";
+import { Drawing } from "../../../mqtt-clients/original/drawing.ts";
+import { DEFAULT_PROFILE } from "../../../mqtt-clients/original/profiles.ts";
+import { RABBITMQ_ROWS } from "../../../mqtt-clients/original/rabbitmq-rows.ts";
+import { withDeadline } from "../../../mqtt-clients/original/with-deadline.ts";
+import type { Pair } from "../../../support/finder/mismatch.ts";
+import { onBoth, type Subject } from "../../../support/finder/subject.ts";
+import { CrossingSide, type Listeners } from "./crossing-side.ts";
+import { crossingSteps } from "./crossing-steps.ts";
 
 export const crossingSubject = (listeners: Pair<Listeners>): Subject<CrossingStep> => ({
   original: "RabbitMQ",

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { HistorySubject } from "../../../../src/client/index.js";
-import { startStage } from "./stage.js";
+import type { HistorySubject } from "../../../../src/client/index.ts";
+import { startStage } from "./stage.ts";
 
 const MOVER = ["read queue /:in", "write queue /:out", "write exchange /:amq.default"];
 

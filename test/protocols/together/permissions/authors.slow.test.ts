@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { expiringTo, SECRET, type Stage, startStage } from "./stage.js";
+import { expiringTo, SECRET, type Stage, startStage } from "./stage.ts";
 
 const SUGGESTED = ["all exchange /:*", "all queue /:orders*"];
 const BROAD = ["all exchange /:*", "all queue /:*", "all topic *", "all group *", "alter vhost /"];

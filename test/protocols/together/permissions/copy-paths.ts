@@ -1,22 +1,22 @@
 /** The paths on which a tool copies content out of a cluster, or into it. */
 
 import assert from "node:assert/strict";
-import type { Quire } from "../../../../src/client/index.js";
-import { stateKinds } from "../../../../src/installed/state-kinds.js";
-import { createBackup } from "../../../../src/tools/backup/create-backup.js";
-import { Destination } from "../../../../src/tools/backup/destination.js";
-import { planRestore } from "../../../../src/tools/backup/restore-plan.js";
-import { pointAt } from "../../../../src/tools/backup/restore-point.js";
-import { runRestore } from "../../../../src/tools/backup/run-restore.js";
-import { exportCluster, exportText } from "../../../../src/tools/cluster-file/export-cluster.js";
-import { Findings } from "../../../../src/tools/mirror/findings.js";
-import { Mirror } from "../../../../src/tools/mirror/mirror.js";
-import { quireSource } from "../../../../src/tools/mirror/quire-source.js";
-import { topicChoice } from "../../../../src/tools/mirror/topic-choice.js";
-import { MemoryStore } from "../../../core/object-store/memory-store.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import type { Path } from "./paths.js";
-import { SECRET, type Stage } from "./stage.js";
+import type { Quire } from "../../../../src/client/index.ts";
+import { stateKinds } from "../../../../src/installed/state-kinds.ts";
+import { createBackup } from "../../../../src/tools/backup/create-backup.ts";
+import { Destination } from "../../../../src/tools/backup/destination.ts";
+import { planRestore } from "../../../../src/tools/backup/restore-plan.ts";
+import { pointAt } from "../../../../src/tools/backup/restore-point.ts";
+import { runRestore } from "../../../../src/tools/backup/run-restore.ts";
+import { exportCluster, exportText } from "../../../../src/tools/cluster-file/export-cluster.ts";
+import { Findings } from "../../../../src/tools/mirror/findings.ts";
+import { Mirror } from "../../../../src/tools/mirror/mirror.ts";
+import { quireSource } from "../../../../src/tools/mirror/quire-source.ts";
+import { topicChoice } from "../../../../src/tools/mirror/topic-choice.ts";
+import { MemoryStore } from "../../../core/object-store/memory-store.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import type { Path } from "./paths.ts";
+import { SECRET, type Stage } from "./stage.ts";
 
 const { signal } = new AbortController();
 /** The name of the topic `from` in the target. */

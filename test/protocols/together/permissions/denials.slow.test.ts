@@ -1,10 +1,10 @@
 /** Denials follow the data: to the topics of failed messages, behind AMQP's calls, and across `mqtt.exchange`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ANY_SOURCE, directSourcesOf, sourceMarks } from "../../../../src/base/topics/source-topics.js";
-import { mayMatchPrefix } from "../../../../src/protocols/amqp/service/rights/denied-changes.js";
-import { pullFrom, subscribe } from "../../rocketmq/support/remoting-pulls.js";
-import { expiringTo, SECRET, type Stage, startStage } from "./stage.js";
+import { ANY_SOURCE, directSourcesOf, sourceMarks } from "../../../../src/base/topics/source-topics.ts";
+import { mayMatchPrefix } from "../../../../src/protocols/amqp/service/rights/denied-changes.ts";
+import { pullFrom, subscribe } from "../../rocketmq/support/remoting-pulls.ts";
+import { expiringTo, SECRET, type Stage, startStage } from "./stage.ts";
 
 const DENIED = { reason: "PERMISSION_DENIED" };
 const BROAD = ["all topic *", "all group *", "all vhost *", "all exchange *", "all queue *"];

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { Closed as AmqpClosed } from "../../amqp/support/raw-client.js";
-import { Closed as MqttClosed } from "../../mqtt/support/raw-client.js";
-import { type Path, paths } from "./paths.js";
-import { startStage } from "./stage.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { Closed as AmqpClosed } from "../../amqp/support/raw-client.ts";
+import { Closed as MqttClosed } from "../../mqtt/support/raw-client.ts";
+import { type Path, paths } from "./paths.ts";
+import { startStage } from "./stage.ts";
 
 async function unlessRefused<Result>(act: () => Result): Promise<Awaited<Result> | undefined> {
   try {

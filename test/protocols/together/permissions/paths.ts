@@ -2,12 +2,12 @@
  * Every way in which a broker moves or shows content for a user. The part of a name before the colon is its row in
  * docs/reference/security.md.
  */
-import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
-import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { halfProducer, sortedValues } from "../../rocketmq/support/half-producer.js";
-import { copyPaths } from "./copy-paths.js";
-import { readerPaths } from "./reader-paths.js";
-import { expiringTo, SECRET, type Stage } from "./stage.js";
+import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.ts";
+import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { halfProducer, sortedValues } from "../../rocketmq/support/half-producer.ts";
+import { copyPaths } from "./copy-paths.ts";
+import { readerPaths } from "./reader-paths.ts";
+import { expiringTo, SECRET, type Stage } from "./stage.ts";
 
 export interface Path {
   /** The rules at the source and the target. The path ends if one is removed or denied. */

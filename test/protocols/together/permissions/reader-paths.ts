@@ -1,12 +1,12 @@
 /** The paths on which a client of any protocol, or the console, reads a topic. */
 import type { TestContext } from "node:test";
-import { FetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
-import { succeeded } from "../../../../src/protocols/kafka/tools/wire-client/kafka-error.js";
-import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.js";
-import { serveApi } from "../../../console/api/harness.js";
-import { pullFrom, sendBack, subscribe } from "../../rocketmq/support/remoting-pulls.js";
-import type { Path } from "./paths.js";
-import { SECRET, type Stage } from "./stage.js";
+import { FetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
+import { succeeded } from "../../../../src/protocols/kafka/tools/wire-client/kafka-error.ts";
+import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.ts";
+import { serveApi } from "../../../console/api/harness.ts";
+import { pullFrom, sendBack, subscribe } from "../../rocketmq/support/remoting-pulls.ts";
+import type { Path } from "./paths.ts";
+import { SECRET, type Stage } from "./stage.ts";
 
 /** @param start begins to receive the topic `from`, in a reader that stays open */
 const receiving = (

@@ -2,18 +2,18 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Quire } from "../../../../src/client/index.js";
-import { stateKinds } from "../../../../src/installed/state-kinds.js";
-import { amqpRoutes } from "../../../../src/protocols/amqp/tools/authored-routes.js";
-import { createBackup } from "../../../../src/tools/backup/create-backup.js";
-import { Destination } from "../../../../src/tools/backup/destination.js";
-import { planRestore } from "../../../../src/tools/backup/restore-plan.js";
-import { pointAt } from "../../../../src/tools/backup/restore-point.js";
-import { runRestore } from "../../../../src/tools/backup/run-restore.js";
-import { deadLetterRoutes, scheduleRoutes } from "../../../../src/tools/state-kinds/authored-routes.js";
-import { leftOutOfExport, leftOutOfRestore } from "../../../../src/tools/state-kinds/left-out.js";
-import { MemoryStore } from "../../../core/object-store/memory-store.js";
-import { startStage } from "./stage.js";
+import type { Quire } from "../../../../src/client/index.ts";
+import { stateKinds } from "../../../../src/installed/state-kinds.ts";
+import { amqpRoutes } from "../../../../src/protocols/amqp/tools/authored-routes.ts";
+import { createBackup } from "../../../../src/tools/backup/create-backup.ts";
+import { Destination } from "../../../../src/tools/backup/destination.ts";
+import { planRestore } from "../../../../src/tools/backup/restore-plan.ts";
+import { pointAt } from "../../../../src/tools/backup/restore-point.ts";
+import { runRestore } from "../../../../src/tools/backup/run-restore.ts";
+import { deadLetterRoutes, scheduleRoutes } from "../../../../src/tools/state-kinds/authored-routes.ts";
+import { leftOutOfExport, leftOutOfRestore } from "../../../../src/tools/state-kinds/left-out.ts";
+import { MemoryStore } from "../../../core/object-store/memory-store.ts";
+import { startStage } from "./stage.ts";
 
 const { signal } = new AbortController();
 const EVERYTHING = ["all vhost /", "all exchange /:*", "all queue /:*", "all topic *", "all group *"];

@@ -1,15 +1,15 @@
-import type { AccessRule } from "../../../../src/base/access/access.js";
-import { securityWarnings } from "../../../../src/cli/status/security-warnings.js";
-import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
-import { brokerConfigs, hostOf } from "../../../../src/testing/broker-configs.js";
-import { MemoryCluster } from "../../../../src/testing/memory-cluster.js";
-import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
-import { RawClient as AmqpClient } from "../../amqp/support/raw-client.js";
-import { ShareClient } from "../../kafka/listener/share-groups/share-client.js";
-import { type ConnectOptions, RawClient as MqttClient } from "../../mqtt/support/raw-client.js";
-import { RawClient as RocketmqClient } from "../../rocketmq/support/raw-client.js";
-import { RemotingClient } from "../../rocketmq/support/remoting-client.js";
-import { signedHeaders } from "../../rocketmq/support/signed-headers.js";
+import type { AccessRule } from "../../../../src/base/access/access.ts";
+import { securityWarnings } from "../../../../src/cli/status/security-warnings.ts";
+import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.ts";
+import { brokerConfigs, hostOf } from "../../../../src/testing/broker-configs.ts";
+import { MemoryCluster } from "../../../../src/testing/memory-cluster.ts";
+import { clientChannelOptions } from "../../../../src/wire/channel-options.ts";
+import { RawClient as AmqpClient } from "../../amqp/support/raw-client.ts";
+import { ShareClient } from "../../kafka/listener/share-groups/share-client.ts";
+import { type ConnectOptions, RawClient as MqttClient } from "../../mqtt/support/raw-client.ts";
+import { RawClient as RocketmqClient } from "../../rocketmq/support/raw-client.ts";
+import { RemotingClient } from "../../rocketmq/support/remoting-client.ts";
+import { signedHeaders } from "../../rocketmq/support/signed-headers.ts";
 
 export const SECRET = "salary";
 

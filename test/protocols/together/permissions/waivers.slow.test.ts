@@ -1,8 +1,8 @@
 /** `auth.strictRules: false`. The routes and the results of flows are in paths.slow.test.ts. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startMirror } from "./copy-paths.js";
-import { type Stage, startStage } from "./stage.js";
+import { startMirror } from "./copy-paths.ts";
+import { type Stage, startStage } from "./stage.ts";
 
 const calls: Record<string, { readonly permission: string; run(user: Stage["shop"]): Promise<unknown> }> = {
   policy: { permission: "read queue /:q", run: (user) => user.policy("^q$", { "dead-letter-exchange": "amq.fanout" }) },

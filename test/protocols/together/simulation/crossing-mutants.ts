@@ -1,4 +1,4 @@
-import { inMix, leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.js";
+import { inMix, leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.ts";
 
 const mutant = mutantsOf("access");
 const CROSSING = ["crossing rules"];
@@ -8,7 +8,7 @@ export const togetherRuleMutants: readonly Mutant[] = [
   inMix(
     CROSSING,
     mutant("a dead letter reaches an MQTT topic that its author is denied", [
-      "protocols/amqp/service/dead-letters/send-dead-letters.js",
+      "protocols/amqp/service/dead-letters/send-dead-letters.ts",
       " ?? rights.nameRefusal(message, taken)",
       "",
     ]),
@@ -16,7 +16,7 @@ export const togetherRuleMutants: readonly Mutant[] = [
   inMix(
     CROSSING,
     mutant("a binding gets the messages of AMQP clients for an MQTT topic that its author is denied", [
-      "protocols/amqp/service/topology/router.js",
+      "protocols/amqp/service/topology/router.ts",
       "walk.toRead ??= this.#guard.toReadIn?.(reached, walk.message);",
       "",
     ]),
@@ -24,7 +24,7 @@ export const togetherRuleMutants: readonly Mutant[] = [
   inMix(
     CROSSING,
     mutant("a user who is denied the exchange sees a retained message", [
-      "protocols/mqtt/service/mqtt-service.js",
+      "protocols/mqtt/service/mqtt-service.ts",
       'mqtt.exchange?.needs("read", name, "") ?? []',
       "[]",
     ]),
@@ -32,7 +32,7 @@ export const togetherRuleMutants: readonly Mutant[] = [
   leftTo(
     DENIALS,
     mutant("a publisher reaches a denied MQTT topic through the dead letters of another user's queue", [
-      "protocols/amqp/service/crossing/subscribers-target.js",
+      "protocols/amqp/service/crossing/subscribers-target.ts",
       "isRelayed && ",
       "false && ",
     ]),
@@ -40,7 +40,7 @@ export const togetherRuleMutants: readonly Mutant[] = [
   leftTo(
     DENIALS,
     mutant("an open stream ignores a new source of its topic", [
-      "server/security/user-permissions.js",
+      "server/security/user-permissions.ts",
       "hasNewSources && hasDenials(this)",
       "false",
     ]),

@@ -1,8 +1,8 @@
 /** The data that both AMQP and MQTT clients reach. */
-import type { Scene } from "../../../simulation/run/permissions/repertoire.js";
-import { rulesFeature } from "../../../simulation/run/permissions/rules-feature.js";
-import { createQueue } from "../../amqp/simulation/rules/amqp-scenes.js";
-import { GUARDED, mqttTopicOf } from "../../mqtt/simulation/mqtt-rules.js";
+import type { Scene } from "../../../simulation/run/permissions/repertoire.ts";
+import { rulesFeature } from "../../../simulation/run/permissions/rules-feature.ts";
+import { createQueue } from "../../amqp/simulation/rules/amqp-scenes.ts";
+import { GUARDED, mqttTopicOf } from "../../mqtt/simulation/mqtt-rules.ts";
 
 const exchange = "amq.topic";
 const OF_DEVICES = ["mqtt MQTT", `topic ${GUARDED.topic}`, "exchange VHOST:EXCHANGE"];

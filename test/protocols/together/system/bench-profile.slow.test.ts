@@ -3,9 +3,9 @@ import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import type { Report, Table } from "../../../../scripts/bench/profile/report.js";
+import type { Report, Table } from "../../../../scripts/bench/profile/report.ts";
 
-const MAIN = fileURLToPath(new URL("../../../../scripts/bench/main.js", import.meta.url));
+const MAIN = fileURLToPath(new URL("../../../../scripts/bench/main.ts", import.meta.url));
 
 const stagesOf = (table: Table | undefined): string[] =>
   (table?.stages ?? []).filter(({ perByte = 0 }) => perByte > 0).map(({ stage }) => stage);

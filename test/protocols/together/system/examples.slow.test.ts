@@ -8,8 +8,8 @@ import { execFile } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
 import { promisify } from "node:util";
-import { InProcessCluster } from "../../../support/in-process-cluster.js";
-import { WAIT_MS_MAX } from "../../../support/until.js";
+import { InProcessCluster } from "../../../support/in-process-cluster.ts";
+import { WAIT_MS_MAX } from "../../../support/until.ts";
 
 interface Story {
   /** The lines of the first run, which is number 0, or of the second. */
@@ -115,7 +115,7 @@ describe("the examples", { concurrency: 3 }, () => {
       const NODE_OPTIONS = `${process.env["NODE_OPTIONS"] ?? ""} --disable-warning=TimeoutNegativeWarning`;
       const env = { ...process.env, ...listeners, NODE_OPTIONS, QUIRE_BROKERS: cluster.addresses.join(",") };
       for (const run of [0, 1]) {
-        const { stdout, stderr } = await promisify(execFile)(process.execPath, [`dist/examples/${name}.js`], {
+        const { stdout, stderr } = await promisify(execFile)(process.execPath, [`examples/${name}.ts`], {
           env,
           timeout: WAIT_MS_MAX,
         });

@@ -7,10 +7,10 @@ import { test } from "node:test";
 import amqp from "amqplib";
 import mqtt from "mqtt";
 import { connect } from "quiremq";
-import { freePorts } from "../../../../src/tools/local-cluster/free-ports.js";
-import { InProcessCluster } from "../../../support/in-process-cluster.js";
-import { until } from "../../../support/until.js";
-import { folder, ours, read } from "../../../wire/tls/tls-fixture.js";
+import { freePorts } from "../../../../src/tools/local-cluster/free-ports.ts";
+import { InProcessCluster } from "../../../support/in-process-cluster.ts";
+import { until } from "../../../support/until.ts";
+import { folder, ours, read } from "../../../wire/tls/tls-fixture.ts";
 
 const BALANCER = "127.0.0.2";
 const skip =

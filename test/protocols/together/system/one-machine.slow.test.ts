@@ -9,12 +9,12 @@ import { test } from "node:test";
 import amqp from "amqplib";
 import mqtt from "mqtt";
 import { connect } from "quiremq";
-import { askLocal } from "../../../../src/console/server/ask-local.js";
-import { BrokerProcess } from "../../../../src/tools/local-cluster/broker-process.js";
-import { freePorts } from "../../../../src/tools/local-cluster/free-ports.js";
-import { makeCertificates } from "../../../support/certificates.js";
-import { pidsOf } from "../../../support/pids-of.js";
-import { until } from "../../../support/until.js";
+import { askLocal } from "../../../../src/console/server/ask-local.ts";
+import { BrokerProcess } from "../../../../src/tools/local-cluster/broker-process.ts";
+import { freePorts } from "../../../../src/tools/local-cluster/free-ports.ts";
+import { makeCertificates } from "../../../support/certificates.ts";
+import { pidsOf } from "../../../support/pids-of.ts";
+import { until } from "../../../support/until.ts";
 
 test("one broker becomes two behind one certificate, one port for each protocol, one quota and one target", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-one-machine-"));

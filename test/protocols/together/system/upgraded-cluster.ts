@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import type { Quire } from "quiremq";
-import { freePorts } from "../../../../src/tools/local-cluster/free-ports.js";
-import type { ReleasedVersion } from "../../../support/released-version.js";
-import { MixedCluster, NODE_IDS } from "../../../system/mixed-cluster.js";
-import type { Site } from "./upgraded-state.js";
+import { freePorts } from "../../../../src/tools/local-cluster/free-ports.ts";
+import type { ReleasedVersion } from "../../../support/released-version.ts";
+import { MixedCluster, NODE_IDS } from "../../../system/mixed-cluster.ts";
+import type { Site } from "./upgraded-state.ts";
 
 export const flagsWith = (store: string): string[] => [
   ...["--auth-mode", "optional", "--auth-allow-plaintext", "true"],

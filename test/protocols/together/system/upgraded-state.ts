@@ -7,11 +7,11 @@ import { type ConfirmChannel, connect as connectAmqp } from "amqplib";
 import kafkajs from "kafkajs";
 import { connectAsync, type IClientOptions, type MqttClient, connect as mqttClient } from "mqtt";
 import { connect, type Quire, type Topic } from "quiremq";
-import { DescribeConfigsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/describe-configs.js";
-import { IncrementalAlterConfigsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/incremental-alter-configs.js";
-import { KafkaConnection } from "../../../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
-import { until, WAIT_MS_MAX } from "../../../support/until.js";
-import { untilQueue } from "../../../system/queue-workload.js";
+import { DescribeConfigsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/describe-configs.ts";
+import { IncrementalAlterConfigsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/incremental-alter-configs.ts";
+import { KafkaConnection } from "../../../../src/protocols/kafka/tools/wire-client/kafka-connection.ts";
+import { until, WAIT_MS_MAX } from "../../../support/until.ts";
+import { untilQueue } from "../../../system/queue-workload.ts";
 
 /** A client, and the addresses of one running broker. */
 export interface Site extends Readonly<Record<"grpc" | "amqp" | "mqtt" | "kafka", string>> {

@@ -1,6 +1,6 @@
-import { until } from "../../../support/until.js";
-import type { RemotingDriver, Target } from "../driver.js";
-import { inboxOf, refusalOf, type Scenario } from "./scenario.js";
+import { until } from "../../../support/until.ts";
+import type { RemotingDriver, Target } from "../driver.ts";
+import { inboxOf, refusalOf, type Scenario } from "./scenario.ts";
 
 const REQUEST_CODE_NOT_SUPPORTED = 3;
 

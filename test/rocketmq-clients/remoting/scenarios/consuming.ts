@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../../support/until.js";
-import { inSeconds } from "../../scenarios/scenario.js";
-import type { Outgoing, Subscription } from "../driver.js";
-import { bodiesOf, type Inbox, inboxOf, refusalOf, type Scenario } from "./scenario.js";
+import { until } from "../../../support/until.ts";
+import { inSeconds } from "../../scenarios/scenario.ts";
+import type { Outgoing, Subscription } from "../driver.ts";
+import { bodiesOf, type Inbox, inboxOf, refusalOf, type Scenario } from "./scenario.ts";
 
 const QUEUES = [0, 1, 2, 3];
 const ROUND_PAUSE_MS = 1_000;

@@ -1,7 +1,7 @@
-import { until } from "../../../support/until.js";
-import { CLOCK_LAG_MS } from "../../clock-lag.js";
-import type { RemotingDriver, Target } from "../driver.js";
-import { bodiesOf, inboxOf, type Scenario } from "./scenario.js";
+import { until } from "../../../support/until.ts";
+import { CLOCK_LAG_MS } from "../../clock-lag.ts";
+import type { RemotingDriver, Target } from "../driver.ts";
+import { bodiesOf, inboxOf, type Scenario } from "./scenario.ts";
 
 const FIRST_RETRY_MS = 10_000;
 

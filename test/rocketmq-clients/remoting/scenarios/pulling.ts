@@ -1,7 +1,7 @@
-import { until } from "../../../support/until.js";
-import { inSeconds } from "../../scenarios/scenario.js";
-import type { LiteConsumer, Received } from "../driver.js";
-import { bodiesOf, refusalOf, type Scenario } from "./scenario.js";
+import { until } from "../../../support/until.ts";
+import { inSeconds } from "../../scenarios/scenario.ts";
+import type { LiteConsumer, Received } from "../driver.ts";
+import { bodiesOf, refusalOf, type Scenario } from "./scenario.ts";
 
 /** Polls until these bodies have arrived, and returns all bodies in their order. */
 async function poll(consumer: LiteConsumer, ...bodies: readonly string[]): Promise<string[]> {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../../support/until.js";
-import { ClientError } from "../../driver-process.js";
-import type { Facts } from "../../scenarios/scenario.js";
-import type { RemotingClient } from "../clients.js";
-import type { Received, RemotingDriver, Subscription, Target } from "../driver.js";
+import { until } from "../../../support/until.ts";
+import { ClientError } from "../../driver-process.ts";
+import type { Facts } from "../../scenarios/scenario.ts";
+import type { RemotingClient } from "../clients.ts";
+import type { Received, RemotingDriver, Subscription, Target } from "../driver.ts";
 
 /** A program that does not know its broker or its client. It has a topic and a group of its own. */
 export interface Scenario {

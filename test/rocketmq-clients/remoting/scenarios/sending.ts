@@ -1,8 +1,8 @@
-import { until } from "../../../support/until.js";
-import { CLOCK_LAG_MS } from "../../clock-lag.js";
-import { inSeconds } from "../../scenarios/scenario.js";
-import type { Received } from "../driver.js";
-import { inboxOf, refusalOf, type Scenario } from "./scenario.js";
+import { until } from "../../../support/until.ts";
+import { CLOCK_LAG_MS } from "../../clock-lag.ts";
+import { inSeconds } from "../../scenarios/scenario.ts";
+import type { Received } from "../driver.ts";
+import { inboxOf, refusalOf, type Scenario } from "./scenario.ts";
 
 const ALL_BYTES = String.fromCharCode(...Array(256).keys());
 const LABELS = { tag: "Paid", keys: "k1 k2", properties: { city: "Zürich 東京" } };

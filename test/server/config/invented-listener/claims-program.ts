@@ -1,28 +1,28 @@
 /**
  * What follows from a new row of the table of listeners. `../listeners.test.ts` runs this file in a process of its own.
  */
-import "./add-row.js";
+import "./add-row.ts";
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 import { parse } from "yaml";
 import yargs from "yargs";
-import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import { devCommand } from "../../../../src/cli/commands/dev.js";
-import { initCommand } from "../../../../src/cli/commands/init.js";
-import { planCluster } from "../../../../src/cli/init/cluster-plan.js";
-import { settingsText } from "../../../../src/cli/init/file-texts.js";
-import { devListeners } from "../../../../src/cli/local/dev-listeners.js";
-import { chosenListeners } from "../../../../src/cli/options/listener-options.js";
-import { listenerAdvice, servedProtocols } from "../../../../src/cli/status/listener-status.js";
-import { advertisedBy, resolveAddresses } from "../../../../src/node/addresses.js";
-import { resolve, settingNames } from "../../../../src/node/settings.js";
-import { exposureOf } from "../../../../src/server/config/exposure.js";
-import { machineBrokers } from "../../../../src/server/config/machine-brokers.js";
-import type { Config } from "../../../../src/server/config/settings.js";
-import { brokerConfigs } from "../../../../src/testing/broker-configs.js";
-import { checkOwnAddresses } from "../../../../src/tools/doctor/check-network.js";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { devCommand } from "../../../../src/cli/commands/dev.ts";
+import { initCommand } from "../../../../src/cli/commands/init.ts";
+import { planCluster } from "../../../../src/cli/init/cluster-plan.ts";
+import { settingsText } from "../../../../src/cli/init/file-texts.ts";
+import { devListeners } from "../../../../src/cli/local/dev-listeners.ts";
+import { chosenListeners } from "../../../../src/cli/options/listener-options.ts";
+import { listenerAdvice, servedProtocols } from "../../../../src/cli/status/listener-status.ts";
+import { advertisedBy, resolveAddresses } from "../../../../src/node/addresses.ts";
+import { resolve, settingNames } from "../../../../src/node/settings.ts";
+import { exposureOf } from "../../../../src/server/config/exposure.ts";
+import { machineBrokers } from "../../../../src/server/config/machine-brokers.ts";
+import type { Config } from "../../../../src/server/config/settings.ts";
+import { brokerConfigs } from "../../../../src/testing/broker-configs.ts";
+import { checkOwnAddresses } from "../../../../src/tools/doctor/check-network.ts";
 
 const configOf = (content: object): Config => resolve({ file: { name: "quire.yaml", content } }).config;
 const advertisedIn = async (config: Config) =>

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ConnectionSelection } from "../../../../src/base/connections/connection-description.js";
-import { type ConnectionQuery, placeOf } from "../../../../src/base/connections/connection-query.js";
+import type { ConnectionSelection } from "../../../../src/base/connections/connection-description.ts";
+import { type ConnectionQuery, placeOf } from "../../../../src/base/connections/connection-query.ts";
 import {
   kafkaGroupSubscription,
   queueSubscription,
   topicSubscription,
-} from "../../../../src/base/connections/subscription-log.js";
-import type { QuireError } from "../../../../src/base/errors.js";
-import { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
-import { ConnectionRegistry } from "../../../../src/server/listener/connections/connection-registry.js";
-import { TrafficBook } from "../../../../src/server/routing/traffic/traffic-book.js";
-import { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
-import { refusal } from "../../../support/refusals.js";
+} from "../../../../src/base/connections/subscription-log.ts";
+import type { QuireError } from "../../../../src/base/errors.ts";
+import { Scheduler } from "../../../../src/base/scheduler/scheduler.ts";
+import { ConnectionRegistry } from "../../../../src/server/listener/connections/connection-registry.ts";
+import { TrafficBook } from "../../../../src/server/routing/traffic/traffic-book.ts";
+import { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { immediateLane } from "../../../support/immediate-lane.ts";
+import { refusal } from "../../../support/refusals.ts";
 
 function createRegistry(seed = 1) {
   const clock = new FakeClock();

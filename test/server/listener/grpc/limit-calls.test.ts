@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Metadata } from "@grpc/grpc-js";
-import { ActiveCall } from "../../../../src/server/listener/grpc/active-call.js";
-import { limitCalls } from "../../../../src/server/listener/grpc/limit-calls.js";
+import { ActiveCall } from "../../../../src/server/listener/grpc/active-call.ts";
+import { limitCalls } from "../../../../src/server/listener/grpc/limit-calls.ts";
 
 test("a connection with many calls leaves a tenth of the limit to the others", () => {
   const step = limitCalls({ unaryCallsMax: 100, streamsMax: 1 }, new Map());

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
 import { test } from "node:test";
 import { Metadata } from "@grpc/grpc-js";
-import { QuireError } from "../../../../src/base/errors.js";
-import { silentLogger } from "../../../../src/base/ports.js";
-import { ActiveCall } from "../../../../src/server/listener/grpc/active-call.js";
-import { BidiStream } from "../../../../src/server/listener/grpc/server-stream.js";
-import { FakeClock, settle } from "../../../support/fake-clock.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { silentLogger } from "../../../../src/base/ports.ts";
+import { ActiveCall } from "../../../../src/server/listener/grpc/active-call.ts";
+import { BidiStream } from "../../../../src/server/listener/grpc/server-stream.ts";
+import { FakeClock, settle } from "../../../support/fake-clock.ts";
 
 /** A stream on a busy broker that has read two messages: one waits in the lane, and one was read ahead. */
 async function withWaitingMessages() {

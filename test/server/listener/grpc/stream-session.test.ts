@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { Writable } from "node:stream";
 import { test } from "node:test";
 import { Metadata } from "@grpc/grpc-js";
-import { silentLogger } from "../../../../src/base/ports.js";
-import { ActiveCall } from "../../../../src/server/listener/grpc/active-call.js";
-import { enforceQuotas } from "../../../../src/server/listener/grpc/enforce-quotas.js";
-import { ServerStream } from "../../../../src/server/listener/grpc/server-stream.js";
-import { createQuotas } from "../../../support/quotas.js";
+import { silentLogger } from "../../../../src/base/ports.ts";
+import { ActiveCall } from "../../../../src/server/listener/grpc/active-call.ts";
+import { enforceQuotas } from "../../../../src/server/listener/grpc/enforce-quotas.ts";
+import { ServerStream } from "../../../../src/server/listener/grpc/server-stream.ts";
+import { createQuotas } from "../../../support/quotas.ts";
 
 test("the session of a server stream obeys a quota that is set later, and the next message announces the delay", async () => {
   const { quotas, clock, set } = createQuotas();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { scramExchange } from "../../../../src/server/listener/sasl/scram-exchange.js";
-import { deriveVerifier } from "../../../../src/server/security/logins/scram.js";
+import { scramExchange } from "../../../../src/server/listener/sasl/scram-exchange.ts";
+import { deriveVerifier } from "../../../../src/server/security/logins/scram.ts";
 
 // The example of RFC 7677.
 const PARAMETERS = { hash: "sha256", iterations: 4096, salt: "W22ZaJ0SNY7soEsUEjb6gQ==" } as const;

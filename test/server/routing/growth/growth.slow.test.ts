@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { grow, holdGrowth } from "../../../support/growth.js";
-import { startMemoryCluster } from "../../../support/memory-cluster.js";
+import { grow, holdGrowth } from "../../../support/growth.ts";
+import { startMemoryCluster } from "../../../support/memory-cluster.ts";
 
 const { cluster, quire, until } = await startMemoryCluster({ brokers: 3 });
 after(() => cluster.stop());

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Lines } from "../../../../src/server/routing/peers/lines.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { FakeView } from "../../../support/fake-view.js";
+import { Lines } from "../../../../src/server/routing/peers/lines.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { FakeView } from "../../../support/fake-view.ts";
 
 test("a line ends once if one change of the view closes its pipe and replaces its leader", () => {
   const view = new FakeView(1);

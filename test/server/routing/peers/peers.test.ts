@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createMethodTable } from "../../../../src/api/method-table.js";
-import { InvariantError } from "../../../../src/base/assert.js";
-import { type CallContext, ownCall } from "../../../../src/base/call-context.js";
-import { QuireError, toQuireError } from "../../../../src/base/errors.js";
-import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import { nodeId } from "../../../../src/base/ids.js";
-import { onTopic } from "../../../../src/server/routing/needs.js";
-import { Lines } from "../../../../src/server/routing/peers/lines.js";
-import type { PeerCall } from "../../../../src/server/routing/peers/peer-call.js";
-import { Peers } from "../../../../src/server/routing/peers/peers.js";
-import type { Routing } from "../../../../src/server/routing/routing.js";
-import { startTestCluster } from "../../../../src/testing/start-test-cluster.js";
-import { operationsPeerService, queuePeerService, transactionPeerService } from "../../../../src/wire/services.js";
-import { Scenario } from "../../../simulation/scenarios/scenario.js";
+import { createMethodTable } from "../../../../src/api/method-table.ts";
+import { InvariantError } from "../../../../src/base/assert.ts";
+import { type CallContext, ownCall } from "../../../../src/base/call-context.ts";
+import { QuireError, toQuireError } from "../../../../src/base/errors.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { nodeId } from "../../../../src/base/ids.ts";
+import { onTopic } from "../../../../src/server/routing/needs.ts";
+import { Lines } from "../../../../src/server/routing/peers/lines.ts";
+import type { PeerCall } from "../../../../src/server/routing/peers/peer-call.ts";
+import { Peers } from "../../../../src/server/routing/peers/peers.ts";
+import type { Routing } from "../../../../src/server/routing/routing.ts";
+import { startTestCluster } from "../../../../src/testing/start-test-cluster.ts";
+import { operationsPeerService, queuePeerService, transactionPeerService } from "../../../../src/wire/services.ts";
+import { Scenario } from "../../../simulation/scenarios/scenario.ts";
 
 type Row = PeerCall<{ readonly topic: string }, string>;
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { defineControllerCalls } from "../../../../src/server/routing/operations/controller-calls.js";
-import { defineQueueCalls } from "../../../../src/server/routing/queues/queue-calls.js";
-import { defineTransactionCalls } from "../../../../src/server/routing/transactions/transaction-calls.js";
-import { checkPeerTable } from "../../../support/peer-table.js";
+import { defineControllerCalls } from "../../../../src/server/routing/operations/controller-calls.ts";
+import { defineQueueCalls } from "../../../../src/server/routing/queues/queue-calls.ts";
+import { defineTransactionCalls } from "../../../../src/server/routing/transactions/transaction-calls.ts";
+import { checkPeerTable } from "../../../support/peer-table.ts";
 
 test("the requests to the controller keep their JSON, route, feature level and permissions", () =>
   checkPeerTable(

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { ownCall } from "../../../../src/base/call-context.js";
-import { features } from "../../../../src/base/feature-level.js";
-import { configureQueue } from "../../../../src/server/routing/queues/queue-groups.js";
-import { clusterWithTopic } from "../../../testing/support.js";
-import { linkBrokers } from "../linked-brokers.js";
+import { ownCall } from "../../../../src/base/call-context.ts";
+import { features } from "../../../../src/base/feature-level.ts";
+import { configureQueue } from "../../../../src/server/routing/queues/queue-groups.ts";
+import { clusterWithTopic } from "../../../testing/support.ts";
+import { linkBrokers } from "../linked-brokers.ts";
 
 /** Starts a cluster in which each broker leads a partition of a queue group. */
 async function spreadQueue(t: TestContext) {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { Calls } from "../../../../src/client/connection/calls.js";
-import { LocalQueue } from "../../../../src/core/broker/queues/local-queue.js";
-import { startTestCluster } from "../../../../src/testing/start-test-cluster.js";
-import { queueService, transactionService } from "../../../../src/wire/services.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { Calls } from "../../../../src/client/connection/calls.ts";
+import { LocalQueue } from "../../../../src/core/broker/queues/local-queue.ts";
+import { startTestCluster } from "../../../../src/testing/start-test-cluster.ts";
+import { queueService, transactionService } from "../../../../src/wire/services.ts";
 
 async function clusterWithCalls(t: TestContext, seed = 1) {
   const cluster = await startTestCluster({ seed });

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { compileFilter } from "../../../../src/base/filters/compile-filter.js";
-import { KIB, MIB } from "../../../../src/base/limits.js";
-import { EntryKind } from "../../../../src/core/replica/replica-ports.js";
-import { followLimits } from "../../../../src/server/routing/streams/follow/follow-limits.js";
-import { follow, followTopic } from "../../../../src/server/routing/streams/follow.js";
-import { RecordsEncoder } from "../../../../src/wire/codecs/records-codec.js";
-import { batchOf, headerOf } from "../../../support/batches.js";
-import { settle } from "../../../support/fake-clock.js";
-import type { FakeReplica } from "../../../support/fake-replica.js";
-import { collect, EARLIEST, ORDERS, offsetsOf, range, startBrokers, until } from "./follow-fixture.js";
+import { compileFilter } from "../../../../src/base/filters/compile-filter.ts";
+import { KIB, MIB } from "../../../../src/base/limits.ts";
+import { EntryKind } from "../../../../src/core/replica/replica-ports.ts";
+import { followLimits } from "../../../../src/server/routing/streams/follow/follow-limits.ts";
+import { follow, followTopic } from "../../../../src/server/routing/streams/follow.ts";
+import { RecordsEncoder } from "../../../../src/wire/codecs/records-codec.ts";
+import { batchOf, headerOf } from "../../../support/batches.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import type { FakeReplica } from "../../../support/fake-replica.ts";
+import { collect, EARLIEST, ORDERS, offsetsOf, range, startBrokers, until } from "./follow-fixture.ts";
 
 const LARGE = batchOf(["x".repeat(512 * KIB)]);
 const LARGE_BYTES = LARGE.body.length;

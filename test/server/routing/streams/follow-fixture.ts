@@ -1,24 +1,24 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import { toQuireError } from "../../../../src/base/errors.js";
-import { features } from "../../../../src/base/feature-level.js";
-import { MIB } from "../../../../src/base/limits.js";
-import { createRouting } from "../../../../src/server/routing/create-routing.js";
-import type { FollowedBatches } from "../../../../src/server/routing/streams/follow/feed-reader.js";
-import { LocalRead } from "../../../../src/server/routing/streams/follow/local-read.js";
+import { toQuireError } from "../../../../src/base/errors.ts";
+import { features } from "../../../../src/base/feature-level.ts";
+import { MIB } from "../../../../src/base/limits.ts";
+import { createRouting } from "../../../../src/server/routing/create-routing.ts";
+import type { FollowedBatches } from "../../../../src/server/routing/streams/follow/feed-reader.ts";
+import { LocalRead } from "../../../../src/server/routing/streams/follow/local-read.ts";
 import {
   bodyBytesOf,
   type ReadBatches,
   type RemoteReads,
-} from "../../../../src/server/routing/streams/follow/partition-read.js";
-import type { TopicReader } from "../../../../src/server/routing/streams/follow/topic-reader.js";
-import { FakeClock, settle } from "../../../support/fake-clock.js";
-import { FakeReplica } from "../../../support/fake-replica.js";
-import { fakeSessionCall } from "../../../support/fake-session-call.js";
-import { createLocalBroker } from "../../../support/local-broker.js";
-import { noPipes } from "../../../support/local-peers.js";
-import { localWrites } from "../../../support/local-writes.js";
-import { noWorkChannel } from "../../../support/no-queues.js";
+} from "../../../../src/server/routing/streams/follow/partition-read.ts";
+import type { TopicReader } from "../../../../src/server/routing/streams/follow/topic-reader.ts";
+import { FakeClock, settle } from "../../../support/fake-clock.ts";
+import { FakeReplica } from "../../../support/fake-replica.ts";
+import { fakeSessionCall } from "../../../support/fake-session-call.ts";
+import { createLocalBroker } from "../../../support/local-broker.ts";
+import { noPipes } from "../../../support/local-peers.ts";
+import { localWrites } from "../../../support/local-writes.ts";
+import { noWorkChannel } from "../../../support/no-queues.ts";
 
 export const ORDERS = { topic: "orders", partition: 0 } as const;
 export const EARLIEST = { kind: "earliest" } as const;

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../../src/base/feature-level.js";
-import { compileFilter } from "../../../../src/base/filters/compile-filter.js";
-import { offset } from "../../../../src/base/ids.js";
-import { MIB } from "../../../../src/base/limits.js";
-import { followLimits } from "../../../../src/server/routing/streams/follow/follow-limits.js";
-import { follow, followTopic } from "../../../../src/server/routing/streams/follow.js";
-import { settle } from "../../../support/fake-clock.js";
-import { collect, EARLIEST, ORDERS, offsetsOf, range, startBrokers, until } from "./follow-fixture.js";
+import { features } from "../../../../src/base/feature-level.ts";
+import { compileFilter } from "../../../../src/base/filters/compile-filter.ts";
+import { offset } from "../../../../src/base/ids.ts";
+import { MIB } from "../../../../src/base/limits.ts";
+import { followLimits } from "../../../../src/server/routing/streams/follow/follow-limits.ts";
+import { follow, followTopic } from "../../../../src/server/routing/streams/follow.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { collect, EARLIEST, ORDERS, offsetsOf, range, startBrokers, until } from "./follow-fixture.ts";
 
 const READ_ORDERS = { operation: "read", resource: "topic", name: "orders" } as const;
 const at = (position: number) => ({ kind: "offset", offset: offset(position) }) as const;

@@ -1,13 +1,13 @@
 /** The claims of a consumer whose broker has an older view than the group coordinator. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { QuireError } from "../../../../src/base/errors.js";
-import { topicNotFound } from "../../../../src/base/refusals.js";
-import type { Routing } from "../../../../src/server/routing/routing.js";
-import { consumeLimits } from "../../../../src/server/routing/streams/consume/consume-limits.js";
-import { type ConsumerPlan, GroupConsumer } from "../../../../src/server/routing/streams/consume/group-consumer.js";
-import { RecordWindow } from "../../../../src/server/routing/streams/consume/record-window.js";
-import { FakeClock, settle } from "../../../support/fake-clock.js";
+import type { QuireError } from "../../../../src/base/errors.ts";
+import { topicNotFound } from "../../../../src/base/refusals.ts";
+import type { Routing } from "../../../../src/server/routing/routing.ts";
+import { consumeLimits } from "../../../../src/server/routing/streams/consume/consume-limits.ts";
+import { type ConsumerPlan, GroupConsumer } from "../../../../src/server/routing/streams/consume/group-consumer.ts";
+import { RecordWindow } from "../../../../src/server/routing/streams/consume/record-window.ts";
+import { FakeClock, settle } from "../../../support/fake-clock.ts";
 
 const OWNED = { topic: "new", partition: 0, generation: 5 };
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { ROUND_MS_MAX, ROUND_WRITES_MIN } from "../../../../src/server/routing/streams/write/topic-rounds.js";
-import { settle } from "../../../support/fake-clock.js";
-import { writeFixture } from "./write-fixture.js";
+import { ROUND_MS_MAX, ROUND_WRITES_MIN } from "../../../../src/server/routing/streams/write/topic-rounds.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { writeFixture } from "./write-fixture.ts";
 
 /** Partition 0 has a batch of this many writes in flight. */
 async function withWritesInFlight(context: TestContext, writes: number) {

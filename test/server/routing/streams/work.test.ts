@@ -1,29 +1,29 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { features } from "../../../../src/base/feature-level.js";
-import { relayedWorkLimits } from "../../../../src/base/limits.js";
-import { Scheduler } from "../../../../src/base/scheduler/scheduler.js";
-import { systemRandom } from "../../../../src/base/system-ports.js";
-import type { LocalQueues } from "../../../../src/core/broker/queues/local-queues.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { features } from "../../../../src/base/feature-level.ts";
+import { relayedWorkLimits } from "../../../../src/base/limits.ts";
+import { Scheduler } from "../../../../src/base/scheduler/scheduler.ts";
+import { systemRandom } from "../../../../src/base/system-ports.ts";
+import type { LocalQueues } from "../../../../src/core/broker/queues/local-queues.ts";
 import type {
   LeaseDelivery,
   LeasedOffsets,
   Outcome,
   Settlement,
-} from "../../../../src/core/broker/queues/queues-port.js";
-import type { QueueGroupInfo } from "../../../../src/core/cluster/queue-info.js";
+} from "../../../../src/core/broker/queues/queues-port.ts";
+import type { QueueGroupInfo } from "../../../../src/core/cluster/queue-info.ts";
 import type {
   NumberedSettlement,
   WorkChannel,
   WorkChannelEvents,
   WorkOrder,
   WorkReport,
-} from "../../../../src/server/routing/streams/work/work-channel.js";
-import { work } from "../../../../src/server/routing/streams/work.js";
-import { FakeClock, settle } from "../../../support/fake-clock.js";
-import { fakeSessionCall } from "../../../support/fake-session-call.js";
-import { FakeView } from "../../../support/fake-view.js";
+} from "../../../../src/server/routing/streams/work/work-channel.ts";
+import { work } from "../../../../src/server/routing/streams/work.ts";
+import { FakeClock, settle } from "../../../support/fake-clock.ts";
+import { fakeSessionCall } from "../../../support/fake-session-call.ts";
+import { FakeView } from "../../../support/fake-view.ts";
 
 const GROUP = { id: 1, topic: "jobs", name: "workers" } as QueueGroupInfo;
 const LEASE_MS = 10_000;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { limits, writeLimits } from "../../../../src/base/limits.js";
-import { writeFixture } from "./write-fixture.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { limits, writeLimits } from "../../../../src/base/limits.ts";
+import { writeFixture } from "./write-fixture.ts";
 
 const OVERDUE_MS = writeLimits.timeoutMs + 200;
 

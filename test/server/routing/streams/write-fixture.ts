@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import { QuireError, toQuireError } from "../../../../src/base/errors.js";
-import { features } from "../../../../src/base/feature-level.js";
-import { NoAnswerError } from "../../../../src/base/no-answer-error.js";
-import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import type { ProduceRequest } from "../../../../src/core/broker/data-plane-port.js";
-import type { PlainRecord, WrittenRecords } from "../../../../src/server/routing/plain-record.js";
-import type { WriteRelay } from "../../../../src/server/routing/streams/write/write-relay.js";
-import { Writer, type WriterSettings } from "../../../../src/server/routing/streams/write/writer.js";
-import { type WriteOptions, write } from "../../../../src/server/routing/streams/write.js";
-import type { SessionCall } from "../../../../src/server/security/session-call.js";
-import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.js";
-import { FakeClock, settle } from "../../../support/fake-clock.js";
-import type { FakeReplica } from "../../../support/fake-replica.js";
-import { fakeSessionCall } from "../../../support/fake-session-call.js";
-import { localWrites } from "../../../support/local-writes.js";
-import { linkBrokers } from "../linked-brokers.js";
+import { QuireError, toQuireError } from "../../../../src/base/errors.ts";
+import { features } from "../../../../src/base/feature-level.ts";
+import { NoAnswerError } from "../../../../src/base/no-answer-error.ts";
+import { EntryKind } from "../../../../src/base/records/entry-kind.ts";
+import type { ProduceRequest } from "../../../../src/core/broker/data-plane-port.ts";
+import type { PlainRecord, WrittenRecords } from "../../../../src/server/routing/plain-record.ts";
+import type { WriteRelay } from "../../../../src/server/routing/streams/write/write-relay.ts";
+import { Writer, type WriterSettings } from "../../../../src/server/routing/streams/write/writer.ts";
+import { type WriteOptions, write } from "../../../../src/server/routing/streams/write.ts";
+import type { SessionCall } from "../../../../src/server/security/session-call.ts";
+import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.ts";
+import { FakeClock, settle } from "../../../support/fake-clock.ts";
+import type { FakeReplica } from "../../../support/fake-replica.ts";
+import { fakeSessionCall } from "../../../support/fake-session-call.ts";
+import { localWrites } from "../../../support/local-writes.ts";
+import { linkBrokers } from "../linked-brokers.ts";
 
 /** A batch on its way to the leader. */
 interface Attempt {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.js";
-import { QuireError } from "../../../../src/base/errors.js";
-import { writeLimits } from "../../../../src/base/limits.js";
-import type { TopicInfo } from "../../../../src/core/cluster/view.js";
-import type { PlainRecord } from "../../../../src/server/routing/plain-record.js";
-import { write } from "../../../../src/server/routing/streams/write.js";
-import { lostAnswer, recordOf, writeFixture } from "./write-fixture.js";
+import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.ts";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { writeLimits } from "../../../../src/base/limits.ts";
+import type { TopicInfo } from "../../../../src/core/cluster/view.ts";
+import type { PlainRecord } from "../../../../src/server/routing/plain-record.ts";
+import { write } from "../../../../src/server/routing/streams/write.ts";
+import { lostAnswer, recordOf, writeFixture } from "./write-fixture.ts";
 
 const keyOf = (partition: number): Buffer =>
   ["a", "b", "c", "d", "e"]

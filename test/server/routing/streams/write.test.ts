@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { offset } from "../../../../src/base/ids.js";
-import { KIB, limits, writeLimits } from "../../../../src/base/limits.js";
-import { NO_JOB_OPTIONS } from "../../../../src/base/queues/job-options.js";
-import { WriteChain } from "../../../../src/server/routing/streams/write/write-chain.js";
-import { write, writeBacklog } from "../../../../src/server/routing/streams/write.js";
-import { batchOf } from "../../../support/batches.js";
-import { settle } from "../../../support/fake-clock.js";
-import type { FakeReplica } from "../../../support/fake-replica.js";
-import { fakeSessionCall } from "../../../support/fake-session-call.js";
-import { lostAnswer, recordOf, recordsOf, writeFixture } from "./write-fixture.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { offset } from "../../../../src/base/ids.ts";
+import { KIB, limits, writeLimits } from "../../../../src/base/limits.ts";
+import { NO_JOB_OPTIONS } from "../../../../src/base/queues/job-options.ts";
+import { WriteChain } from "../../../../src/server/routing/streams/write/write-chain.ts";
+import { write, writeBacklog } from "../../../../src/server/routing/streams/write.ts";
+import { batchOf } from "../../../support/batches.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import type { FakeReplica } from "../../../support/fake-replica.ts";
+import { fakeSessionCall } from "../../../support/fake-session-call.ts";
+import { lostAnswer, recordOf, recordsOf, writeFixture } from "./write-fixture.ts";
 
 const OVERDUE_MS = writeLimits.timeoutMs + 200;
 const FIRST = { topic: "orders", partition: 0 };

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { kafkaGroupSubscription } from "../../../../src/base/connections/subscription-log.js";
-import { BrokerTraffic, type TrafficQuery } from "../../../../src/server/routing/traffic/broker-traffic.js";
-import { MergedSide } from "../../../../src/server/routing/traffic/cluster-traffic.js";
-import { PartyLog } from "../../../../src/server/routing/traffic/party-log.js";
-import { groupSubject, TrafficBook } from "../../../../src/server/routing/traffic/traffic-book.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
+import { kafkaGroupSubscription } from "../../../../src/base/connections/subscription-log.ts";
+import { BrokerTraffic, type TrafficQuery } from "../../../../src/server/routing/traffic/broker-traffic.ts";
+import { MergedSide } from "../../../../src/server/routing/traffic/cluster-traffic.ts";
+import { PartyLog } from "../../../../src/server/routing/traffic/party-log.ts";
+import { groupSubject, TrafficBook } from "../../../../src/server/routing/traffic/traffic-book.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { immediateLane } from "../../../support/immediate-lane.ts";
 
 const peers = { defineForBrokers: () => () => assert.fail("no broker is asked") };
 const client = (name: string, host = "10.0.0.7") => ({ kind: "client", protocol: "kafka", name, host }) as const;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Stubs } from "../../../support/stubs.js";
-import { startTransactionBroker } from "../../../support/transaction-broker.js";
+import { Stubs } from "../../../support/stubs.ts";
+import { startTransactionBroker } from "../../../support/transaction-broker.ts";
 
 test("a transaction commits offsets in several topics that are new to a group without members", async (t) => {
   const { address, quire } = await startTransactionBroker(t);

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RecentMap } from "../../../../src/base/algorithms/recent-map.js";
-import { FairQueue } from "../../../../src/server/security/logins/fair-queue.js";
-import { sourceOf } from "../../../../src/server/security/logins/source-of.js";
-import { settle } from "../../../support/fake-clock.js";
-import { refusal } from "../../../support/refusals.js";
+import { RecentMap } from "../../../../src/base/algorithms/recent-map.ts";
+import { FairQueue } from "../../../../src/server/security/logins/fair-queue.ts";
+import { sourceOf } from "../../../../src/server/security/logins/source-of.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { refusal } from "../../../support/refusals.ts";
 
 test("sources take turns, with a limited number of running and waiting tasks", async () => {
   const queue = new FairQueue({ runningMax: 2, waitingMax: 3, waitingPerSourceMax: 2 });

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Credentials } from "../../../../src/server/security/logins/login.js";
-import { settle } from "../../../support/fake-clock.js";
-import { connection, LoginFixture, password } from "./login-fixture.js";
+import type { Credentials } from "../../../../src/server/security/logins/login.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { connection, LoginFixture, password } from "./login-fixture.ts";
 
 const right = password("alice", "first secret");
 

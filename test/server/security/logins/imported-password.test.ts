@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { SetUser } from "../../../../src/core/cluster/access-info.js";
-import { importedVerifier, readSaltedHash } from "../../../../src/server/security/logins/imported-password.js";
-import { passwordHash } from "../../../support/password-hash.js";
-import { until } from "../../../support/until.js";
-import { connection, LoginFixture, password } from "./login-fixture.js";
+import type { SetUser } from "../../../../src/core/cluster/access-info.ts";
+import { importedVerifier, readSaltedHash } from "../../../../src/server/security/logins/imported-password.ts";
+import { passwordHash } from "../../../support/password-hash.ts";
+import { until } from "../../../support/until.ts";
+import { connection, LoginFixture, password } from "./login-fixture.ts";
 
 async function afterFirstLogin() {
   const fixture = new LoginFixture();

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { SignJWT, UnsecuredJWT } from "jose";
-import type { JwtSettings } from "../../../../src/server/security/logins/jwt-logins.js";
-import type { Login } from "../../../../src/server/security/logins/login.js";
-import { refusal } from "../../../support/refusals.js";
-import { until } from "../../../support/until.js";
-import { connection, LoginFixture } from "./login-fixture.js";
-import { MockProvider, signingKey } from "./mock-provider.js";
+import type { JwtSettings } from "../../../../src/server/security/logins/jwt-logins.ts";
+import type { Login } from "../../../../src/server/security/logins/login.ts";
+import { refusal } from "../../../support/refusals.ts";
+import { until } from "../../../support/until.ts";
+import { connection, LoginFixture } from "./login-fixture.ts";
+import { MockProvider, signingKey } from "./mock-provider.ts";
 
 const MINUTE_MS = 60_000;
 const [first, second] = await Promise.all([signingKey("first"), signingKey("second", "RS256")]);

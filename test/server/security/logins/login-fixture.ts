@@ -1,19 +1,19 @@
-import { secretBytes } from "../../../../src/base/system-ports.js";
-import type { SetUser } from "../../../../src/core/cluster/access-info.js";
-import type { AuditEvent } from "../../../../src/server/security/audit.js";
-import { newToken } from "../../../../src/server/security/logins/api-token.js";
-import type { JwtSettings } from "../../../../src/server/security/logins/jwt-logins.js";
-import type { Credentials, Login, LoginConnection } from "../../../../src/server/security/logins/login.js";
-import { Logins } from "../../../../src/server/security/logins/logins.js";
-import { verifiersFor } from "../../../../src/server/security/logins/password-verifiers.js";
-import { deriveVerifier } from "../../../../src/server/security/logins/scram.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { FakeView } from "../../../support/fake-view.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
-import { MemoryMetrics } from "../../../support/memory-metrics.js";
-import { recordingLogger } from "../../../support/recording-logger.js";
-import { until } from "../../../support/until.js";
-import { wallTime } from "../../../support/wall-time.js";
+import { secretBytes } from "../../../../src/base/system-ports.ts";
+import type { SetUser } from "../../../../src/core/cluster/access-info.ts";
+import type { AuditEvent } from "../../../../src/server/security/audit.ts";
+import { newToken } from "../../../../src/server/security/logins/api-token.ts";
+import type { JwtSettings } from "../../../../src/server/security/logins/jwt-logins.ts";
+import type { Credentials, Login, LoginConnection } from "../../../../src/server/security/logins/login.ts";
+import { Logins } from "../../../../src/server/security/logins/logins.ts";
+import { verifiersFor } from "../../../../src/server/security/logins/password-verifiers.ts";
+import { deriveVerifier } from "../../../../src/server/security/logins/scram.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { FakeView } from "../../../support/fake-view.ts";
+import { immediateLane } from "../../../support/immediate-lane.ts";
+import { MemoryMetrics } from "../../../support/memory-metrics.ts";
+import { recordingLogger } from "../../../support/recording-logger.ts";
+import { until } from "../../../support/until.ts";
+import { wallTime } from "../../../support/wall-time.ts";
 
 export const connection = (address = "10.0.0.1:5000"): LoginConnection => ({ address, seen: new Set() });
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { QuireError } from "../../../../src/base/errors.js";
-import type { Credentials } from "../../../../src/server/security/logins/login.js";
-import { settle } from "../../../support/fake-clock.js";
-import { refusal } from "../../../support/refusals.js";
-import { connection, LoginFixture, password } from "./login-fixture.js";
+import type { QuireError } from "../../../../src/base/errors.ts";
+import type { Credentials } from "../../../../src/server/security/logins/login.ts";
+import { settle } from "../../../support/fake-clock.ts";
+import { refusal } from "../../../support/refusals.ts";
+import { connection, LoginFixture, password } from "./login-fixture.ts";
 
 const right = password("alice", "first secret");
 

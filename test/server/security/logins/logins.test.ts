@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { createHook } from "node:async_hooks";
 import { test } from "node:test";
-import type { Credentials } from "../../../../src/server/security/logins/login.js";
-import { verifiersFor } from "../../../../src/server/security/logins/password-verifiers.js";
-import { refusal } from "../../../support/refusals.js";
-import { connection, LoginFixture, password } from "./login-fixture.js";
+import type { Credentials } from "../../../../src/server/security/logins/login.ts";
+import { verifiersFor } from "../../../../src/server/security/logins/password-verifiers.ts";
+import { refusal } from "../../../support/refusals.ts";
+import { connection, LoginFixture, password } from "./login-fixture.ts";
 
 const HOUR_MS = 3_600_000;
 

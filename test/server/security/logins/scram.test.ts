@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { createHash, createHmac } from "node:crypto";
 import { test } from "node:test";
-import { verifiersFor } from "../../../../src/server/security/logins/password-verifiers.js";
-import { deriveVerifier, parametersOf } from "../../../../src/server/security/logins/scram.js";
+import { verifiersFor } from "../../../../src/server/security/logins/password-verifiers.ts";
+import { deriveVerifier, parametersOf } from "../../../../src/server/security/logins/scram.ts";
 
 test("a verifier checks the client's proof and makes the server's signature of the example in RFC 7677", async () => {
   const salt = "W22ZaJ0SNY7soEsUEjb6gQ==";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { CallContext } from "../../../../src/base/call-context.js";
-import { limits } from "../../../../src/base/limits.js";
-import { ProducerIdRate } from "../../../../src/server/security/quotas/producer-id-rate.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { refusal } from "../../../support/refusals.js";
+import type { CallContext } from "../../../../src/base/call-context.ts";
+import { limits } from "../../../../src/base/limits.ts";
+import { ProducerIdRate } from "../../../../src/server/security/quotas/producer-id-rate.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { refusal } from "../../../support/refusals.ts";
 
 const callOf = (principal: string): CallContext =>
   ({ caller: { principal }, permissions: {}, forwarded: false }) as CallContext;

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { QuireError } from "../../../../src/base/errors.js";
-import { MIB } from "../../../../src/base/limits.js";
-import { CLIENT_IDS_MAX, CLIENT_IDS_PER_USER_MAX } from "../../../../src/server/security/quotas/accounts.js";
-import type { Usage } from "../../../../src/server/security/quotas/meter.js";
-import { Outflow } from "../../../../src/server/security/quotas/outflow.js";
-import type { Client } from "../../../../src/server/security/quotas/precedence.js";
-import type { Quotas } from "../../../../src/server/security/quotas/quotas.js";
-import { WAITING_CALLS_PER_ACCOUNT_MAX } from "../../../../src/server/security/quotas/waiting-room.js";
-import { createQuotas } from "../../../support/quotas.js";
+import type { QuireError } from "../../../../src/base/errors.ts";
+import { MIB } from "../../../../src/base/limits.ts";
+import { CLIENT_IDS_MAX, CLIENT_IDS_PER_USER_MAX } from "../../../../src/server/security/quotas/accounts.ts";
+import type { Usage } from "../../../../src/server/security/quotas/meter.ts";
+import { Outflow } from "../../../../src/server/security/quotas/outflow.ts";
+import type { Client } from "../../../../src/server/security/quotas/precedence.ts";
+import type { Quotas } from "../../../../src/server/security/quotas/quotas.ts";
+import { WAITING_CALLS_PER_ACCOUNT_MAX } from "../../../../src/server/security/quotas/waiting-room.ts";
+import { createQuotas } from "../../../support/quotas.ts";
 
 const ALICE = { user: "alice", clientId: "app" };
 const REQUEST = { requestsPerSecond: 1 };

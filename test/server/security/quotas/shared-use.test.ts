@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Quota } from "../../../../src/base/access/access.js";
-import { noOpMetrics, silentLogger } from "../../../../src/base/ports.js";
-import { Quotas } from "../../../../src/server/security/quotas/quotas.js";
-import type { UseReport } from "../../../../src/server/security/quotas/shared-use.js";
-import { FakeAccess } from "../../../support/fake-access.js";
-import { FakeClock } from "../../../support/fake-clock.js";
-import { NO_LIMITS } from "../../../support/quotas.js";
+import type { Quota } from "../../../../src/base/access/access.ts";
+import { noOpMetrics, silentLogger } from "../../../../src/base/ports.ts";
+import { Quotas } from "../../../../src/server/security/quotas/quotas.ts";
+import type { UseReport } from "../../../../src/server/security/quotas/shared-use.ts";
+import { FakeAccess } from "../../../support/fake-access.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
+import { NO_LIMITS } from "../../../support/quotas.ts";
 
 const ALICE = { user: "alice", clientId: "app" };
 const nothing = (): void => undefined;

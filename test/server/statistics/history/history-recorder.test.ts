@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { nodeId } from "../../../../src/base/ids.js";
-import { History } from "../../../../src/server/statistics/history/history.js";
-import { HistoryRecorder } from "../../../../src/server/statistics/history/history-recorder.js";
-import { clusterSubject } from "../../../../src/server/statistics/history/subjects.js";
-import type { Snapshot } from "../../../../src/server/statistics/snapshot.js";
-import { FakeClock, settle } from "../../../support/fake-clock.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
-import { snapshotOf } from "./snapshot-of.js";
+import { nodeId } from "../../../../src/base/ids.ts";
+import { History } from "../../../../src/server/statistics/history/history.ts";
+import { HistoryRecorder } from "../../../../src/server/statistics/history/history-recorder.ts";
+import { clusterSubject } from "../../../../src/server/statistics/history/subjects.ts";
+import type { Snapshot } from "../../../../src/server/statistics/snapshot.ts";
+import { FakeClock, settle } from "../../../support/fake-clock.ts";
+import { immediateLane } from "../../../support/immediate-lane.ts";
+import { snapshotOf } from "./snapshot-of.ts";
 
 /** The brokers of a cluster that have run since the given times. The traffic rises by one with each ten seconds. */
 class Cluster {

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { HistoryQuery } from "../../../../src/core/links/broker-report.js";
-import { KAFKA_BEGUN_AFTER } from "../../../../src/server/statistics/group-facts.js";
-import { History } from "../../../../src/server/statistics/history/history.js";
+import type { HistoryQuery } from "../../../../src/core/links/broker-report.ts";
+import { KAFKA_BEGUN_AFTER } from "../../../../src/server/statistics/group-facts.ts";
+import { History } from "../../../../src/server/statistics/history/history.ts";
 import {
   clusterSubject,
   groupSubject,
   type Subject,
   topicSubject,
-} from "../../../../src/server/statistics/history/subjects.js";
-import type { Snapshot } from "../../../../src/server/statistics/snapshot.js";
-import { finish, snapshotOf } from "./snapshot-of.js";
+} from "../../../../src/server/statistics/history/subjects.ts";
+import type { Snapshot } from "../../../../src/server/statistics/snapshot.ts";
+import { finish, snapshotOf } from "./snapshot-of.ts";
 
 const HOUR_STEPS = 360;
 /** The number of a step at the beginning of an hour. */

@@ -1,10 +1,10 @@
-import { term } from "../../../../src/base/ids.js";
-import type { Sliced } from "../../../../src/base/scheduler/sliced.js";
-import type { BrokerReport } from "../../../../src/core/links/broker-report.js";
-import { Placements } from "../../../../src/server/statistics/placements.js";
-import { combine, type Snapshot } from "../../../../src/server/statistics/snapshot.js";
-import { FakeGroupsView } from "../../../support/fake-groups-view.js";
-import { brokerAt, FakeView } from "../../../support/fake-view.js";
+import { term } from "../../../../src/base/ids.ts";
+import type { Sliced } from "../../../../src/base/scheduler/sliced.ts";
+import type { BrokerReport } from "../../../../src/core/links/broker-report.ts";
+import { Placements } from "../../../../src/server/statistics/placements.ts";
+import { combine, type Snapshot } from "../../../../src/server/statistics/snapshot.ts";
+import { FakeGroupsView } from "../../../support/fake-groups-view.ts";
+import { brokerAt, FakeView } from "../../../support/fake-view.ts";
 
 /** Runs a computation without pauses. */
 export function finish<T>(sliced: Sliced<T>): T {

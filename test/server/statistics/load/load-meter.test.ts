@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Account } from "../../../../src/base/scheduler/account.js";
-import type { Loads } from "../../../../src/base/scheduler/scheduler.js";
-import { BrokerMetrics } from "../../../../src/server/observe/broker-metrics.js";
-import { LoadMeter } from "../../../../src/server/statistics/load/load-meter.js";
-import { LoadSeries } from "../../../../src/server/statistics/load/load-series.js";
-import { FakeClock, settle } from "../../../support/fake-clock.js";
-import { immediateLane } from "../../../support/immediate-lane.js";
+import { Account } from "../../../../src/base/scheduler/account.ts";
+import type { Loads } from "../../../../src/base/scheduler/scheduler.ts";
+import { BrokerMetrics } from "../../../../src/server/observe/broker-metrics.ts";
+import { LoadMeter } from "../../../../src/server/statistics/load/load-meter.ts";
+import { LoadSeries } from "../../../../src/server/statistics/load/load-series.ts";
+import { FakeClock, settle } from "../../../support/fake-clock.ts";
+import { immediateLane } from "../../../support/immediate-lane.ts";
 
 /** Accounts that a test fills itself. */
 function setUp() {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import type { Backlog, KeySample, PartitionBacklog } from "../../../../src/core/broker/group-offsets/backlog.js";
-import type { GroupFacts } from "../../../../src/server/statistics/group-facts.js";
-import { Backlogs } from "../../../../src/server/statistics/problems/backlogs.js";
-import { isNearFence, type LaggingGroup, lagRemedy } from "../../../../src/server/statistics/problems/lag-remedy.js";
-import { FakeClock } from "../../../support/fake-clock.js";
+import type { Backlog, KeySample, PartitionBacklog } from "../../../../src/core/broker/group-offsets/backlog.ts";
+import type { GroupFacts } from "../../../../src/server/statistics/group-facts.ts";
+import { Backlogs } from "../../../../src/server/statistics/problems/backlogs.ts";
+import { isNearFence, type LaggingGroup, lagRemedy } from "../../../../src/server/statistics/problems/lag-remedy.ts";
+import { FakeClock } from "../../../support/fake-clock.ts";
 
 /** 200 records arrive per second. */
 const LAGGING = { topic: "orders", offset: 0, lagRecords: 12_000, lagMs: 60_000, recordsPerSecond: 100, waits: false };

@@ -1,23 +1,23 @@
-import { nodeId, term } from "../../../../src/base/ids.js";
-import { defaultQueueSettings, type QueueSettings } from "../../../../src/base/queues/queue-settings.js";
-import type { ServedQueue } from "../../../../src/base/queues/served-queue.js";
-import type { DisplayName } from "../../../../src/base/topics/display-name.js";
-import type { QueueGroupInfo } from "../../../../src/core/cluster/queue-info.js";
+import { nodeId, term } from "../../../../src/base/ids.ts";
+import { defaultQueueSettings, type QueueSettings } from "../../../../src/base/queues/queue-settings.ts";
+import type { ServedQueue } from "../../../../src/base/queues/served-queue.ts";
+import type { DisplayName } from "../../../../src/base/topics/display-name.ts";
+import type { QueueGroupInfo } from "../../../../src/core/cluster/queue-info.ts";
 import type {
   BrokerReport,
   FollowerReport,
   GroupReport,
   QueueGroupReport,
   TopicReport,
-} from "../../../../src/core/links/broker-report.js";
-import { Placements } from "../../../../src/server/statistics/placements.js";
-import type { FindProblems } from "../../../../src/server/statistics/problems/findings.js";
-import type { Problem } from "../../../../src/server/statistics/problems/problem.js";
-import { ProblemWatch } from "../../../../src/server/statistics/problems/problem-watch.js";
-import { combine, type Snapshot } from "../../../../src/server/statistics/snapshot.js";
-import { FakeGroupsView } from "../../../support/fake-groups-view.js";
-import { FakeView } from "../../../support/fake-view.js";
-import { finish } from "../history/snapshot-of.js";
+} from "../../../../src/core/links/broker-report.ts";
+import { Placements } from "../../../../src/server/statistics/placements.ts";
+import type { FindProblems } from "../../../../src/server/statistics/problems/findings.ts";
+import type { Problem } from "../../../../src/server/statistics/problems/problem.ts";
+import { ProblemWatch } from "../../../../src/server/statistics/problems/problem-watch.ts";
+import { combine, type Snapshot } from "../../../../src/server/statistics/snapshot.ts";
+import { FakeGroupsView } from "../../../support/fake-groups-view.ts";
+import { FakeView } from "../../../support/fake-view.ts";
+import { finish } from "../history/snapshot-of.ts";
 
 /** The time of the first snapshot. The brokers started an hour earlier. */
 const BEGIN_MS = 1_800_000_000_000;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../../../src/base/topics/coordinator-topic.js";
-import { change, member } from "../../../core/cluster/group-examples.js";
-import { ObservedCluster, sized } from "./observed-cluster.js";
+import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../../../src/base/topics/coordinator-topic.ts";
+import { change, member } from "../../../core/cluster/group-examples.ts";
+import { ObservedCluster, sized } from "./observed-cluster.ts";
 
 const GB = 1e9;
 const HOUR_MS = 3_600_000;

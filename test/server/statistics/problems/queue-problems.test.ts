@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { QueueSettings } from "../../../../src/base/queues/queue-settings.js";
-import { displayName } from "../../../../src/base/topics/display-name.js";
-import type { QueueGroupReport } from "../../../../src/core/links/broker-report.js";
-import { ObservedCluster } from "./observed-cluster.js";
+import type { QueueSettings } from "../../../../src/base/queues/queue-settings.ts";
+import { displayName } from "../../../../src/base/topics/display-name.ts";
+import type { QueueGroupReport } from "../../../../src/core/links/broker-report.ts";
+import { ObservedCluster } from "./observed-cluster.ts";
 
 interface Case {
   readonly name: string;

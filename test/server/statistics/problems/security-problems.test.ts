@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { CertificateReport } from "../../../../src/core/links/broker-report.js";
-import { ObservedCluster } from "./observed-cluster.js";
+import type { CertificateReport } from "../../../../src/core/links/broker-report.ts";
+import { ObservedCluster } from "./observed-cluster.ts";
 
 const DAY_MS = 86_400_000;
 

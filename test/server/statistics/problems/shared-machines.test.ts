@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { CallContext } from "../../../../src/base/call-context.js";
-import { defaultReplicas } from "../../../../src/core/cluster/controller/placement.js";
-import { visiblePart } from "../../../../src/server/statistics/problems/visible-part.js";
-import { ObservedCluster } from "./observed-cluster.js";
+import type { CallContext } from "../../../../src/base/call-context.ts";
+import { defaultReplicas } from "../../../../src/core/cluster/controller/placement.ts";
+import { visiblePart } from "../../../../src/server/statistics/problems/visible-part.ts";
+import { ObservedCluster } from "./observed-cluster.ts";
 
 test("replicas on one machine are a problem, whose remedy depends on the number of machines", () => {
   const cluster = new ObservedCluster();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Problem, ProblemKind } from "../../../../src/server/statistics/problems/problem.js";
-import { shortenProblems } from "../../../../src/server/statistics/problems/shorten-problems.js";
+import type { Problem, ProblemKind } from "../../../../src/server/statistics/problems/problem.ts";
+import { shortenProblems } from "../../../../src/server/statistics/problems/shorten-problems.ts";
 
 const many = (kind: ProblemKind, length: number): Problem[] =>
   Array.from({ length }, (_, at) => ({ kind, summary: `${kind} ${at}`, remedy: "", sinceMs: at }));

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeId } from "../../../../src/base/ids.js";
-import { MIB } from "../../../../src/base/limits.js";
-import { hasShortLog } from "../../../../src/server/statistics/has-short-log.js";
-import { freeSpace, stopGrowth } from "../../../../src/server/statistics/problems/retention-advice.js";
-import { ObservedCluster, sized } from "./observed-cluster.js";
+import { nodeId } from "../../../../src/base/ids.ts";
+import { MIB } from "../../../../src/base/limits.ts";
+import { hasShortLog } from "../../../../src/server/statistics/has-short-log.ts";
+import { freeSpace, stopGrowth } from "../../../../src/server/statistics/problems/retention-advice.ts";
+import { ObservedCluster, sized } from "./observed-cluster.ts";
 
 const counts = { requests: 10, failedRequests: 0, cacheHits: 0, cacheMisses: 0 };
 const store = { counts, uploadAfterMs: 600_000, failure: "", failingMs: 0, damaged: [] };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { displayName } from "../../../../src/base/topics/display-name.js";
-import { topicsTitle } from "../../../../src/server/statistics/problems/topic-names.js";
+import { displayName } from "../../../../src/base/topics/display-name.ts";
+import { topicsTitle } from "../../../../src/server/statistics/problems/topic-names.ts";
 
 test("a list of topics does not call a queue a topic", () => {
   const queue = displayName({ kind: "AMQP queue", name: "mail", vhost: "/", protocol: "amqp" });

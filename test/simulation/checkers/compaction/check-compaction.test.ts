@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkCompaction } from "./check-compaction.js";
-import { type KeyedHistory, type KeyedRecord, keyOf } from "./keyed-history.js";
+import { checkCompaction } from "./check-compaction.ts";
+import { type KeyedHistory, type KeyedRecord, keyOf } from "./keyed-history.ts";
 
 const ENTRIES = ["a=1", "b=1", "a=2", "b", "c=1", "c=aborted"];
 const log = ENTRIES.map(

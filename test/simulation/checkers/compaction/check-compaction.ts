@@ -1,5 +1,5 @@
 /** Compares what clients saw of a compacted topic with everything that was appended to it. */
-import { type Problem, Violation } from "../violation.js";
+import { type Problem, Violation } from "../violation.ts";
 import {
   isTombstone,
   type KeyedHistory,
@@ -8,7 +8,7 @@ import {
   type KeyedView,
   keyOf,
   type SeenRecord,
-} from "./keyed-history.js";
+} from "./keyed-history.ts";
 
 /** By key, the offsets of its committed records. */
 type KeyOffsets = ReadonlyMap<string, readonly number[]>;

@@ -1,8 +1,8 @@
 /**
  * The history of a compacted topic: everything that was appended, and what clients saw of it. Partitions are numbers.
  */
-import type { Moment } from "../client-history.js";
-import type { LoggedRecord } from "../transactions/transaction-history.js";
+import type { Moment } from "../client-history.ts";
+import type { LoggedRecord } from "../transactions/transaction-history.ts";
 
 /** A record as one text: `key=value`, or only the key for a tombstone. */
 export const entryOf = (key: string | undefined, value: string | undefined): string =>

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { JobPromises } from "./job-promises.js";
-import type { IntendedJob, JobStory } from "./job-story.js";
+import { JobPromises } from "./job-promises.ts";
+import type { IntendedJob, JobStory } from "./job-story.ts";
 
 const intended = (more: Partial<IntendedJob> = {}): IntendedJob => ({
   name: "j",

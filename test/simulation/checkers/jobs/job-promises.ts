@@ -1,7 +1,7 @@
-import type { ChildJob } from "../../../../src/client/index.js";
-import type { Finish } from "../../../../src/core/broker/queues/state/group-state.js";
-import type { Problem } from "../violation.js";
-import { type IntendedJob, isUnfinished, type JobStory, jobsOfFlow, nameOf, resultOf } from "./job-story.js";
+import type { ChildJob } from "../../../../src/client/index.ts";
+import type { Finish } from "../../../../src/core/broker/queues/state/group-state.ts";
+import type { Problem } from "../violation.ts";
+import { type IntendedJob, isUnfinished, type JobStory, jobsOfFlow, nameOf, resultOf } from "./job-story.ts";
 
 /**
  * Checks the promises about flows, results, job ids and schedules. Checks that depend on the outcome of a transaction

@@ -1,6 +1,6 @@
-import type { OnChildFailure } from "../../../../src/base/queues/flow-link.js";
-import type { JobPlace } from "../../../../src/client/index.js";
-import type { Finish } from "../../../../src/core/broker/queues/state/group-state.js";
+import type { OnChildFailure } from "../../../../src/base/queues/flow-link.ts";
+import type { JobPlace } from "../../../../src/client/index.ts";
+import type { Finish } from "../../../../src/core/broker/queues/state/group-state.ts";
 
 /** A job as its sender has meant it. Its value is its name. */
 export interface IntendedJob {

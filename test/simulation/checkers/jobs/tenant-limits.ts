@@ -1,7 +1,7 @@
-import type { QueueOptions } from "../../../../src/client/index.js";
-import { GroupLimits } from "../queues/group-limits.js";
-import type { Problem } from "../violation.js";
-import type { JobStory } from "./job-story.js";
+import type { QueueOptions } from "../../../../src/client/index.ts";
+import { GroupLimits } from "../queues/group-limits.ts";
+import type { Problem } from "../violation.ts";
+import type { JobStory } from "./job-story.ts";
 
 type Groups = readonly { readonly name: string; readonly settings: QueueOptions }[];
 

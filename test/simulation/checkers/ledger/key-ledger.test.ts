@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { routeKey } from "../../../../src/base/topics/growth.js";
-import { KeyLedger } from "./key-ledger.js";
-import type { Guarantee } from "./reading.js";
-import type { Place, Terms } from "./sent.js";
+import { routeKey } from "../../../../src/base/topics/growth.ts";
+import { KeyLedger } from "./key-ledger.ts";
+import type { Guarantee } from "./reading.ts";
+import type { Place, Terms } from "./sent.ts";
 
 const topic = { partitions: 2, growths: [{ from: 1, to: 2, fences: [3] }] };
 const key = ["a", "b", "c", "d", "e"].find((each) => routeKey(topic, Buffer.from(each)) === 1) as string;

@@ -1,8 +1,8 @@
-import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.js";
-import { ancestorsOf, type GrownTopic } from "../../../../src/base/topics/growth.js";
-import { violation } from "../violation.js";
-import { type Guarantee, Reading, type SentRecords } from "./reading.js";
-import { type Kind, nameOf, neighboursOf, type Place, Sent, type Terms } from "./sent.js";
+import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.ts";
+import { ancestorsOf, type GrownTopic } from "../../../../src/base/topics/growth.ts";
+import { violation } from "../violation.ts";
+import { type Guarantee, Reading, type SentRecords } from "./reading.ts";
+import { type Kind, nameOf, neighboursOf, type Place, Sent, type Terms } from "./sent.ts";
 
 export interface Stored extends Place {
   readonly key: string;

@@ -1,5 +1,5 @@
-import { type Violation, violation } from "../violation.js";
-import { nameOf, neighboursOf, type Sent } from "./sent.js";
+import { type Violation, violation } from "../violation.ts";
+import { nameOf, neighboursOf, type Sent } from "./sent.ts";
 
 /** What the manual promises one kind of reader. */
 export interface Guarantee {

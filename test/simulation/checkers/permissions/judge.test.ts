@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Deed, judge, type Permission, type Rule } from "./judge.js";
+import { type Deed, judge, type Permission, type Rule } from "./judge.ts";
 
 const permissionOf = (line: string): Permission => {
   const [operation, resource, name] = line.split(" ");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AppendedJobs } from "./appended-jobs.js";
-import { NOW_MS, record, TIME } from "./test-group.js";
+import { AppendedJobs } from "./appended-jobs.ts";
+import { NOW_MS, record, TIME } from "./test-group.ts";
 
 test("a job must have the delay with which it was sent", () => {
   const sent = { sentMs: NOW_MS, priority: 0, delayMs: 5_000, deliverAtMs: 0, expiresMs: 0, jobId: "" };

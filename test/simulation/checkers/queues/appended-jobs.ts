@@ -1,7 +1,7 @@
-import type { Occurrence } from "../../../../src/core/broker/formats/job-index.js";
-import type { ScheduleInfo } from "../../../../src/core/cluster/queue-info.js";
-import type { Problem } from "../violation.js";
-import { isInFuture, type JobRecord, type TrueTime } from "./job-record.js";
+import type { Occurrence } from "../../../../src/core/broker/formats/job-index.ts";
+import type { ScheduleInfo } from "../../../../src/core/cluster/queue-info.ts";
+import type { Problem } from "../violation.ts";
+import { isInFuture, type JobRecord, type TrueTime } from "./job-record.ts";
 
 /** What a sender has asked for. Times are true times, and 0 means that one is not set. */
 export interface SentJob {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { GroupLimits } from "./group-limits.js";
+import { GroupLimits } from "./group-limits.ts";
 
 test("the running jobs of all partitions count together, except those of a partition that has been silent for long", () => {
   const limits = new GroupLimits({ concurrencyMax: 3, rateMax: 0, ratePeriodMs: 1_000 });

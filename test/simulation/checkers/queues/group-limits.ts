@@ -1,5 +1,5 @@
-import type { QueueSettings } from "../../../../src/base/queues/queue-settings.js";
-import type { Problem } from "../violation.js";
+import type { QueueSettings } from "../../../../src/base/queues/queue-settings.ts";
+import type { Problem } from "../violation.ts";
 
 /**
  * The jobs of a partition count for 30 seconds after its last report to the controller. A lease follows a report within

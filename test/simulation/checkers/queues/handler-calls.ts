@@ -1,9 +1,9 @@
-import type { JobVerdict } from "../../../../src/client/index.js";
-import { termOfLease } from "../../../../src/core/broker/queues/state/lease-id.js";
-import type { SettleStep } from "../../../../src/core/broker/queues/state/queue-steps.js";
-import type { Problem } from "../violation.js";
-import type { LedgerJob } from "./job-ledger.js";
-import { isInFuture, type TrueTime } from "./job-record.js";
+import type { JobVerdict } from "../../../../src/client/index.ts";
+import { termOfLease } from "../../../../src/core/broker/queues/state/lease-id.ts";
+import type { SettleStep } from "../../../../src/core/broker/queues/state/queue-steps.ts";
+import type { Problem } from "../violation.ts";
+import type { LedgerJob } from "./job-ledger.ts";
+import { isInFuture, type TrueTime } from "./job-record.ts";
 
 /** How a handler has ended. `stopped`: early, because of its signal. */
 export type CallResult = "succeeded" | "threw" | "rejected" | "postponed" | "stopped";

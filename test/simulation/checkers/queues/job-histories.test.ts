@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { HandlerCall } from "./handler-calls.js";
-import type { LedgerStep } from "./job-ledger.js";
-import { grant, NOW_MS, settle, TestGroup } from "./test-group.js";
+import type { HandlerCall } from "./handler-calls.ts";
+import type { LedgerStep } from "./job-ledger.ts";
+import { grant, NOW_MS, settle, TestGroup } from "./test-group.ts";
 
 const first = { group: 1, offsets: [0] };
 const bury: LedgerStep = { kind: "bury", ...first, holdsKeys: true };

@@ -1,16 +1,16 @@
-import { unreachable } from "../../../../src/base/assert.js";
-import { type Finish, noTotals } from "../../../../src/core/broker/queues/state/group-state.js";
-import { termOfLease } from "../../../../src/core/broker/queues/state/lease-id.js";
-import type { OrderStep } from "../../../../src/core/broker/queues/state/order-steps.js";
+import { unreachable } from "../../../../src/base/assert.ts";
+import { type Finish, noTotals } from "../../../../src/core/broker/queues/state/group-state.ts";
+import { termOfLease } from "../../../../src/core/broker/queues/state/lease-id.ts";
+import type { OrderStep } from "../../../../src/core/broker/queues/state/order-steps.ts";
 import type {
   DeadReason,
   Ending,
   GrantStep,
   GroupStep,
   SettleStep,
-} from "../../../../src/core/broker/queues/state/queue-steps.js";
-import type { TenantStep } from "../../../../src/core/broker/queues/tenants/tenant-state.js";
-import type { JobRecord } from "./job-record.js";
+} from "../../../../src/core/broker/queues/state/queue-steps.ts";
+import type { TenantStep } from "../../../../src/core/broker/queues/tenants/tenant-state.ts";
+import type { JobRecord } from "./job-record.ts";
 
 /** A committed lease of one job. */
 export interface Grant {

@@ -3,13 +3,13 @@
  * settings, time or the outside world.
  */
 
-import { unreachable } from "../../../../src/base/assert.js";
-import type { QueueSettings } from "../../../../src/base/queues/queue-settings.js";
-import type { GrantStep, SettleStep } from "../../../../src/core/broker/queues/state/queue-steps.js";
-import type { Problem } from "../violation.js";
-import type { LedgerJob, LedgerStep } from "./job-ledger.js";
-import { isInFuture, type JobRecord, type TrueTime } from "./job-record.js";
-import { isJob } from "./lots.js";
+import { unreachable } from "../../../../src/base/assert.ts";
+import type { QueueSettings } from "../../../../src/base/queues/queue-settings.ts";
+import type { GrantStep, SettleStep } from "../../../../src/core/broker/queues/state/queue-steps.ts";
+import type { Problem } from "../violation.ts";
+import type { LedgerJob, LedgerStep } from "./job-ledger.ts";
+import { isInFuture, type JobRecord, type TrueTime } from "./job-record.ts";
+import { isJob } from "./lots.ts";
 
 export interface RuleContext {
   readonly settings: QueueSettings;

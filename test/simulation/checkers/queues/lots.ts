@@ -3,8 +3,8 @@
  * number that matches.
  */
 import { crc32 } from "node:zlib";
-import type { Filter } from "../../../../src/base/filters/filter.js";
-import type { JobRecord } from "./job-record.js";
+import type { Filter } from "../../../../src/base/filters/filter.ts";
+import type { JobRecord } from "./job-record.ts";
 
 export const LOTS = 4;
 

@@ -1,8 +1,8 @@
 import { crc32 } from "node:zlib";
-import { firstPosition } from "../../../../src/core/broker/formats/first-position.js";
-import type { QueueState } from "../../../../src/core/broker/queues/state/queue-state.js";
-import { type TriedJob, UNTRIED } from "../../../../src/core/broker/queues/state/tried-jobs.js";
-import type { Problem } from "../violation.js";
+import { firstPosition } from "../../../../src/core/broker/formats/first-position.ts";
+import type { QueueState } from "../../../../src/core/broker/queues/state/queue-state.ts";
+import { type TriedJob, UNTRIED } from "../../../../src/core/broker/queues/state/tried-jobs.ts";
+import type { Problem } from "../violation.ts";
 
 const FIELDS = Object.keys(UNTRIED) as (keyof TriedJob)[];
 

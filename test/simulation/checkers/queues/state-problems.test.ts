@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { GroupState } from "../../../../src/core/broker/queues/state/group-state.js";
-import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.js";
-import { UNTRIED } from "../../../../src/core/broker/queues/state/tried-jobs.js";
-import { SameQueueState } from "./same-queue-state.js";
-import { retentionProblem, stateProblem } from "./state-problems.js";
-import { grant, settle, TestGroup } from "./test-group.js";
+import { GroupState } from "../../../../src/core/broker/queues/state/group-state.ts";
+import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.ts";
+import { UNTRIED } from "../../../../src/core/broker/queues/state/tried-jobs.ts";
+import { SameQueueState } from "./same-queue-state.ts";
+import { retentionProblem, stateProblem } from "./state-problems.ts";
+import { grant, settle, TestGroup } from "./test-group.ts";
 
 test("a state that forgets a job, or finishes one twice, differs from the ledger", () => {
   const { ledger } = new TestGroup().apply(grant(1, 0), settle(1, "done"));

@@ -1,8 +1,8 @@
 /** Compares the replicated state of queue groups with the ledger. */
 
-import type { GroupState } from "../../../../src/core/broker/queues/state/group-state.js";
-import type { Problem } from "../violation.js";
-import type { JobLedger, LedgerJob } from "./job-ledger.js";
+import type { GroupState } from "../../../../src/core/broker/queues/state/group-state.ts";
+import type { Problem } from "../violation.ts";
+import type { JobLedger, LedgerJob } from "./job-ledger.ts";
 
 const FINISHED_ONCE = "every record is finished exactly once, and none is forgotten";
 

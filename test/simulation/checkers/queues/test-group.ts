@@ -1,10 +1,10 @@
-import { defaultQueueSettings, type QueueSettings } from "../../../../src/base/queues/queue-settings.js";
-import type { GrantStep, SettleStep } from "../../../../src/core/broker/queues/state/queue-steps.js";
-import { ObservedGroup } from "../../run/queues/observed-group.js";
-import type { Problem } from "../violation.js";
-import type { HandlerCall } from "./handler-calls.js";
-import type { LedgerJob, LedgerStep } from "./job-ledger.js";
-import type { JobRecord, TrueTime } from "./job-record.js";
+import { defaultQueueSettings, type QueueSettings } from "../../../../src/base/queues/queue-settings.ts";
+import type { GrantStep, SettleStep } from "../../../../src/core/broker/queues/state/queue-steps.ts";
+import { ObservedGroup } from "../../run/queues/observed-group.ts";
+import type { Problem } from "../violation.ts";
+import type { HandlerCall } from "./handler-calls.ts";
+import type { LedgerJob, LedgerStep } from "./job-ledger.ts";
+import type { JobRecord, TrueTime } from "./job-record.ts";
 
 export const NOW_MS = 1_700_000_000_000;
 export const TIME: TrueTime = { nowMs: () => NOW_MS, aheadMsMax: 50, behindMsMax: 1_000 };

@@ -1,7 +1,7 @@
-import { endOffsetOf, type Frame } from "../../../../src/base/records/frame.js";
-import { decodeFrames } from "../../../../src/base/records/frame-codec.js";
-import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
-import type { Manifest } from "../../../../src/core/broker/tiers/objects/manifest.js";
+import { endOffsetOf, type Frame } from "../../../../src/base/records/frame.ts";
+import { decodeFrames } from "../../../../src/base/records/frame-codec.ts";
+import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.ts";
+import type { Manifest } from "../../../../src/core/broker/tiers/objects/manifest.ts";
 import {
   compareWrites,
   copiesOf,
@@ -9,11 +9,11 @@ import {
   manifestFolder,
   type ObjectName,
   parseName,
-} from "../../../../src/core/broker/tiers/objects/object-names.js";
-import type { StoredPart } from "../../../../src/core/broker/tiers/state/stored-part.js";
-import { TierState } from "../../../../src/core/broker/tiers/state/tier-state.js";
-import { tierLimits } from "../../../../src/core/broker/tiers/tiers-port.js";
-import type { Problem } from "../violation.js";
+} from "../../../../src/core/broker/tiers/objects/object-names.ts";
+import type { StoredPart } from "../../../../src/core/broker/tiers/state/stored-part.ts";
+import { TierState } from "../../../../src/core/broker/tiers/state/tier-state.ts";
+import { tierLimits } from "../../../../src/core/broker/tiers/tiers-port.ts";
+import type { Problem } from "../violation.ts";
 
 const describe = ({ index, term, kind, baseOffset, batch }: Frame): string =>
   `entry ${index}/${term} of kind ${kind} at offset ${baseOffset} with checksum ${batch.recordCount > 0 ? batch.crc32 : 0}`;

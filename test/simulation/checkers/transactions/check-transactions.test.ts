@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
-import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.js";
-import { installedModules } from "../../../../src/installed/state.js";
-import { checkTransactions } from "./check-transactions.js";
-import { RecordLedger } from "./record-ledger.js";
-import { SameTransactionState } from "./same-transaction-state.js";
-import type { CommittedRead, GroupProgress, ProgramTransaction, TransactionHistory } from "./transaction-history.js";
+import { PartitionState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.ts";
+import { installedModules } from "../../../../src/installed/state.ts";
+import { checkTransactions } from "./check-transactions.ts";
+import { RecordLedger } from "./record-ledger.ts";
+import { SameTransactionState } from "./same-transaction-state.ts";
+import type { CommittedRead, GroupProgress, ProgramTransaction, TransactionHistory } from "./transaction-history.ts";
 
 const SOURCE = { group: "g", partition: "in/0", offset: 0 };
 

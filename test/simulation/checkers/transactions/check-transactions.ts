@@ -1,4 +1,4 @@
-import { type Problem, Violation } from "../violation.js";
+import { type Problem, Violation } from "../violation.ts";
 import type {
   CommittedRead,
   GroupProgress,
@@ -6,7 +6,7 @@ import type {
   Position,
   ProgramTransaction,
   TransactionHistory,
-} from "./transaction-history.js";
+} from "./transaction-history.ts";
 
 type Copy = Position & { readonly record: LoggedRecord };
 

@@ -1,6 +1,6 @@
-import type { Moment } from "../client-history.js";
-import type { Problem } from "../violation.js";
-import type { LoggedRecord } from "./transaction-history.js";
+import type { Moment } from "../client-history.ts";
+import type { Problem } from "../violation.ts";
+import type { LoggedRecord } from "./transaction-history.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 

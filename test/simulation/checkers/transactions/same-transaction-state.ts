@@ -1,8 +1,8 @@
 import { crc32 } from "node:zlib";
-import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
-import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.js";
-import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.js";
-import type { Problem } from "../violation.js";
+import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.ts";
+import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.ts";
+import type { Problem } from "../violation.ts";
 
 /** Compares the state of each replica of a partition with that of the first replica that has applied the same entry. */
 export class SameTransactionState {

@@ -2,7 +2,7 @@
  * What the clients of a run with transactions did and saw, and what the logs contain, as plain data.
  * `check-transactions.ts` checks it.
  */
-import type { Moment } from "../client-history.js";
+import type { Moment } from "../client-history.ts";
 
 /** A place in a log. `partition` is `topic/partition`. */
 export interface Position {

@@ -1,20 +1,20 @@
-import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import type { LocalReplicaManager } from "../../../../src/core/replica/replica-manager.js";
-import { Violation } from "../../checkers/violation.js";
-import type { BrokenLink } from "../broken-link.js";
-import type { ClusterSimulation } from "../cluster-simulation.js";
-import { describeReplicas, managersOf, mayHaveHalted, whyClusterUnsettled } from "../cluster-state.js";
-import type { FaultInjector } from "../fault-injector.js";
-import type { FinalReads } from "../final-reads.js";
-import type { ClusterChanges } from "../operations/cluster-changes.js";
-import { bringBack, loseBroker } from "../operations/lose-broker.js";
-import { newestMetadata, whyOperationsUnfinished } from "../operations/unfinished-operations.js";
-import { isSplitForGood } from "../rollbacks.js";
-import type { SimBroker } from "../sim-broker.js";
-import { type Ending, EVERY_BROKER, type Goal, obstacleOf, stillWorking } from "../simulated-protocol.js";
-import { UnreadRot } from "../unread-rot.js";
-import { LastingFaults } from "./lasting-faults.js";
-import { Waits } from "./waits.js";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import type { LocalReplicaManager } from "../../../../src/core/replica/replica-manager.ts";
+import { Violation } from "../../checkers/violation.ts";
+import type { BrokenLink } from "../broken-link.ts";
+import type { ClusterSimulation } from "../cluster-simulation.ts";
+import { describeReplicas, managersOf, mayHaveHalted, whyClusterUnsettled } from "../cluster-state.ts";
+import type { FaultInjector } from "../fault-injector.ts";
+import type { FinalReads } from "../final-reads.ts";
+import type { ClusterChanges } from "../operations/cluster-changes.ts";
+import { bringBack, loseBroker } from "../operations/lose-broker.ts";
+import { newestMetadata, whyOperationsUnfinished } from "../operations/unfinished-operations.ts";
+import { isSplitForGood } from "../rollbacks.ts";
+import type { SimBroker } from "../sim-broker.ts";
+import { type Ending, EVERY_BROKER, type Goal, obstacleOf, stillWorking } from "../simulated-protocol.ts";
+import { UnreadRot } from "../unread-rot.ts";
+import { LastingFaults } from "./lasting-faults.ts";
+import { Waits } from "./waits.ts";
 
 /** The time limit for each goal, at the default pace. */
 export const SETTLE_MS = 120_000;

@@ -1,12 +1,12 @@
-import { MIB } from "../../../../src/base/limits.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { Link } from "../../../../src/testing/network/link.js";
-import type { BrokenLink } from "../broken-link.js";
-import type { ClusterSimulation } from "../cluster-simulation.js";
-import { hasQuorum, lacksSoundQuorum } from "../cluster-state.js";
-import type { FaultInjector } from "../fault-injector.js";
-import { besideOf, machinesOf, racksOf } from "../machines.js";
-import type { SimBroker } from "../sim-broker.js";
+import { MIB } from "../../../../src/base/limits.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { Link } from "../../../../src/testing/network/link.ts";
+import type { BrokenLink } from "../broken-link.ts";
+import type { ClusterSimulation } from "../cluster-simulation.ts";
+import { hasQuorum, lacksSoundQuorum } from "../cluster-state.ts";
+import type { FaultInjector } from "../fault-injector.ts";
+import { besideOf, machinesOf, racksOf } from "../machines.ts";
+import type { SimBroker } from "../sim-broker.ts";
 
 /** What the brokers outside the core stay. */
 export const LASTING_FAULTS = [

@@ -1,7 +1,7 @@
 /** The writes that a cluster must serve while faults last. */
-import type { KeyLedger } from "../../checkers/ledger/key-ledger.js";
-import type { Goal } from "../simulated-protocol.js";
-import type { Cast, Life, Stage } from "../stage/stage.js";
+import type { KeyLedger } from "../../checkers/ledger/key-ledger.ts";
+import type { Goal } from "../simulated-protocol.ts";
+import type { Cast, Life, Stage } from "../stage/stage.ts";
 
 const PARTITIONS = [0, 1, 2];
 /** The keys of the shared topic begin with the name of their writer, and the number of its run. */

@@ -1,4 +1,4 @@
-import type { World } from "../../kernel/world.js";
+import type { World } from "../../kernel/world.ts";
 
 /** Runs the simulation in steps while tasks wait for their conditions. Several tasks may wait at the same time. */
 export class Waits {

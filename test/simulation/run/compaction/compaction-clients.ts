@@ -1,13 +1,13 @@
-import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.js";
-import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
-import type { World } from "../../kernel/world.js";
-import { ignoreRefusal } from "../queues/sim-worker.js";
-import { type ClientLife, SimClient, type SimClientOptions } from "../sim-client.js";
-import { type Ending, EVERY_BROKER, type Goal, type Workload } from "../simulated-protocol.js";
-import type { CompactionObserver } from "./compaction-observer.js";
-import type { CompactionPlan } from "./compaction-plan.js";
-import { consumeKeys, keepTable, readAllReplicas, readRange } from "./keyed-readers.js";
-import { type KeyedContext, writeKeys } from "./keyed-writers.js";
+import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.ts";
+import type { SimNetwork } from "../../../../src/testing/network/sim-network.ts";
+import type { World } from "../../kernel/world.ts";
+import { ignoreRefusal } from "../queues/sim-worker.ts";
+import { type ClientLife, SimClient, type SimClientOptions } from "../sim-client.ts";
+import { type Ending, EVERY_BROKER, type Goal, type Workload } from "../simulated-protocol.ts";
+import type { CompactionObserver } from "./compaction-observer.ts";
+import type { CompactionPlan } from "./compaction-plan.ts";
+import { consumeKeys, keepTable, readAllReplicas, readRange } from "./keyed-readers.ts";
+import { type KeyedContext, writeKeys } from "./keyed-writers.ts";
 
 export interface CompactionClientsOptions {
   readonly world: World;

@@ -1,28 +1,28 @@
 import { crc32 } from "node:zlib";
-import type { ReplicaSetId } from "../../../../src/base/ids.js";
-import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import type { Frame } from "../../../../src/base/records/frame.js";
-import { transactionName } from "../../../../src/base/transaction-id.js";
-import { decodeSteps } from "../../../../src/core/broker/formats/steps-codec.js";
-import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
-import { CoordinatorState } from "../../../../src/core/broker/transactions/coordinator/coordinator-state.js";
-import type { ParticipantStep } from "../../../../src/core/broker/transactions/participant/participant-steps.js";
-import type { Proposal } from "../../../../src/core/replica/replica-ports.js";
-import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.js";
-import { checkCompaction } from "../../checkers/compaction/check-compaction.js";
+import type { ReplicaSetId } from "../../../../src/base/ids.ts";
+import { EntryKind } from "../../../../src/base/records/entry-kind.ts";
+import type { Frame } from "../../../../src/base/records/frame.ts";
+import { transactionName } from "../../../../src/base/transaction-id.ts";
+import { decodeSteps } from "../../../../src/core/broker/formats/steps-codec.ts";
+import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { CoordinatorState } from "../../../../src/core/broker/transactions/coordinator/coordinator-state.ts";
+import type { ParticipantStep } from "../../../../src/core/broker/transactions/participant/participant-steps.ts";
+import type { Proposal } from "../../../../src/core/replica/replica-ports.ts";
+import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.ts";
+import { checkCompaction } from "../../checkers/compaction/check-compaction.ts";
 import {
   entryOf,
   type KeyedHistory,
   type KeyedRead,
   type KeyedRecord,
   type KeyedView,
-} from "../../checkers/compaction/keyed-history.js";
-import { RecordLedger } from "../../checkers/transactions/record-ledger.js";
-import type { World } from "../../kernel/world.js";
-import type { PartitionNames } from "../partition-names.js";
-import { isTimeCertain, type Plan } from "../plan.js";
-import type { Tally } from "../tally.js";
-import { KEYED } from "./compaction-plan.js";
+} from "../../checkers/compaction/keyed-history.ts";
+import { RecordLedger } from "../../checkers/transactions/record-ledger.ts";
+import type { World } from "../../kernel/world.ts";
+import type { PartitionNames } from "../partition-names.ts";
+import { isTimeCertain, type Plan } from "../plan.ts";
+import type { Tally } from "../tally.ts";
+import { KEYED } from "./compaction-plan.ts";
 
 interface ObservedLog {
   readonly ledger: RecordLedger;

@@ -1,14 +1,14 @@
 /** The clients that read the compacted topic. Each returns true when it has done its last check after the faults. */
 
-import { type ReceivedRecord, type Table, text } from "../../../../src/client/index.js";
-import { replacedOffsets } from "../../checkers/compaction/check-compaction.js";
-import { entryOf, isTombstone, keyOf, type SeenRecord } from "../../checkers/compaction/keyed-history.js";
-import { Violation } from "../../checkers/violation.js";
-import { ignoreRefusal } from "../queues/sim-worker.js";
-import type { ClientLife } from "../sim-client.js";
-import { endsAtDamage } from "../tiers/ends-at-damage.js";
-import { KEYED, KEYED_GROUP } from "./compaction-plan.js";
-import { drawWrite, type KeyedContext } from "./keyed-writers.js";
+import { type ReceivedRecord, type Table, text } from "../../../../src/client/index.ts";
+import { replacedOffsets } from "../../checkers/compaction/check-compaction.ts";
+import { entryOf, isTombstone, keyOf, type SeenRecord } from "../../checkers/compaction/keyed-history.ts";
+import { Violation } from "../../checkers/violation.ts";
+import { ignoreRefusal } from "../queues/sim-worker.ts";
+import type { ClientLife } from "../sim-client.ts";
+import { endsAtDamage } from "../tiers/ends-at-damage.ts";
+import { KEYED, KEYED_GROUP } from "./compaction-plan.ts";
+import { drawWrite, type KeyedContext } from "./keyed-writers.ts";
 
 const PAUSE_MS_MAX = 2_000;
 const WAIT = { timeoutMs: 5_000 };

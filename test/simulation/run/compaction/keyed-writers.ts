@@ -1,10 +1,10 @@
-import { QuireError, text } from "../../../../src/client/index.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import { entryOf } from "../../checkers/compaction/keyed-history.js";
-import { ignoreRefusal } from "../queues/sim-worker.js";
-import type { ClientLife } from "../sim-client.js";
-import type { CompactionObserver } from "./compaction-observer.js";
-import { type CompactionPlan, KEYED, type KeyedWriterPlan } from "./compaction-plan.js";
+import { QuireError, text } from "../../../../src/client/index.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import { entryOf } from "../../checkers/compaction/keyed-history.ts";
+import { ignoreRefusal } from "../queues/sim-worker.ts";
+import type { ClientLife } from "../sim-client.ts";
+import type { CompactionObserver } from "./compaction-observer.ts";
+import { type CompactionPlan, KEYED, type KeyedWriterPlan } from "./compaction-plan.ts";
 
 export interface KeyedContext {
   readonly client: string;

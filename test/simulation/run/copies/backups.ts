@@ -1,15 +1,15 @@
 /** Backups of the shared topic under load and faults, and the restore of one of them into a second cluster. */
-import { QuireError } from "../../../../src/base/errors.js";
-import { stateKinds } from "../../../../src/installed/state-kinds.js";
-import { createBackup } from "../../../../src/tools/backup/create-backup.js";
-import { Destination } from "../../../../src/tools/backup/destination.js";
-import { planRestore } from "../../../../src/tools/backup/restore-plan.js";
-import { pointOf } from "../../../../src/tools/backup/restore-point.js";
-import { runRestore } from "../../../../src/tools/backup/run-restore.js";
-import { MemoryStore } from "../../../core/object-store/memory-store.js";
-import { type Cast, HOUR_MS, type Life, pace, type Stage } from "../stage/stage.js";
-import { CopyCheck, type Span } from "./copy-check.js";
-import { Standby } from "./standby.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { stateKinds } from "../../../../src/installed/state-kinds.ts";
+import { createBackup } from "../../../../src/tools/backup/create-backup.ts";
+import { Destination } from "../../../../src/tools/backup/destination.ts";
+import { planRestore } from "../../../../src/tools/backup/restore-plan.ts";
+import { pointOf } from "../../../../src/tools/backup/restore-point.ts";
+import { runRestore } from "../../../../src/tools/backup/run-restore.ts";
+import { MemoryStore } from "../../../core/object-store/memory-store.ts";
+import { type Cast, HOUR_MS, type Life, pace, type Stage } from "../stage/stage.ts";
+import { CopyCheck, type Span } from "./copy-check.ts";
+import { Standby } from "./standby.ts";
 
 const STANDBY_ID = 101;
 /** Small, so that a partition has several chunks. */

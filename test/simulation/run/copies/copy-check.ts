@@ -1,10 +1,10 @@
-import type { GrownTopic } from "../../../../src/base/topics/growth.js";
-import { type Quire, type Topic, text } from "../../../../src/client/index.js";
-import type { Stored } from "../../checkers/ledger/key-ledger.js";
-import { type Guarantee, Reading } from "../../checkers/ledger/reading.js";
-import { nameOf, type Sent } from "../../checkers/ledger/sent.js";
-import { type Violation, violation } from "../../checkers/violation.js";
-import type { Life, Stage } from "../stage/stage.js";
+import type { GrownTopic } from "../../../../src/base/topics/growth.ts";
+import { type Quire, type Topic, text } from "../../../../src/client/index.ts";
+import type { Stored } from "../../checkers/ledger/key-ledger.ts";
+import { type Guarantee, Reading } from "../../checkers/ledger/reading.ts";
+import { nameOf, type Sent } from "../../checkers/ledger/sent.ts";
+import { type Violation, violation } from "../../checkers/violation.ts";
+import type { Life, Stage } from "../stage/stage.ts";
 
 const POLL_MS = 200;
 

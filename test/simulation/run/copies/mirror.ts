@@ -1,14 +1,14 @@
 /** A mirror of the shared topic into a second cluster, under load and faults. */
-import type { Quire } from "../../../../src/client/index.js";
-import { stateKinds } from "../../../../src/installed/state-kinds.js";
-import { Findings } from "../../../../src/tools/mirror/findings.js";
-import { Mirror } from "../../../../src/tools/mirror/mirror.js";
-import { quireSource } from "../../../../src/tools/mirror/quire-source.js";
-import { topicChoice } from "../../../../src/tools/mirror/topic-choice.js";
-import type { FeatureContext } from "../mix/feature.js";
-import { type Cast, happens, type Life, type Stage } from "../stage/stage.js";
-import { CopyCheck, type Span } from "./copy-check.js";
-import { Standby } from "./standby.js";
+import type { Quire } from "../../../../src/client/index.ts";
+import { stateKinds } from "../../../../src/installed/state-kinds.ts";
+import { Findings } from "../../../../src/tools/mirror/findings.ts";
+import { Mirror } from "../../../../src/tools/mirror/mirror.ts";
+import { quireSource } from "../../../../src/tools/mirror/quire-source.ts";
+import { topicChoice } from "../../../../src/tools/mirror/topic-choice.ts";
+import type { FeatureContext } from "../mix/feature.ts";
+import { type Cast, happens, type Life, type Stage } from "../stage/stage.ts";
+import { CopyCheck, type Span } from "./copy-check.ts";
+import { Standby } from "./standby.ts";
 
 const STANDBY_ID = 102;
 const INTERVAL_MS = 700;

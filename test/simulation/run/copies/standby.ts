@@ -1,10 +1,10 @@
-import { MIB } from "../../../../src/base/limits.js";
-import { connectWith } from "../../../../src/client/connect.js";
-import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.js";
-import type { Quire } from "../../../../src/client/index.js";
-import { SimBroker } from "../sim-broker.js";
-import { timingOptions } from "../sim-client.js";
-import type { Life, Stage } from "../stage/stage.js";
+import { MIB } from "../../../../src/base/limits.ts";
+import { connectWith } from "../../../../src/client/connect.ts";
+import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.ts";
+import type { Quire } from "../../../../src/client/index.ts";
+import { SimBroker } from "../sim-broker.ts";
+import { timingOptions } from "../sim-client.ts";
+import type { Life, Stage } from "../stage/stage.ts";
 
 const DOWN_MS_MAX = 500;
 

@@ -1,12 +1,12 @@
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import { isTimeCertain, type Plan, type TopicPlan } from "../plan.js";
-import type { SimulatedProtocol } from "../simulated-protocol.js";
-import { drawGrowths } from "../stage/draw-growths.js";
-import { appendRaw, auditor, consumerGroup, produce, read, sendOnStream, transact } from "../stage/log-programs.js";
-import type { TopicWorkload } from "../stage/stage.js";
-import { type PlayPlan, TopicClients } from "../stage/topic-clients.js";
-import { idsWorkload, orderedWorkload } from "./job-workloads.js";
-import { tableWorkload } from "./table-workload.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import { isTimeCertain, type Plan, type TopicPlan } from "../plan.ts";
+import type { SimulatedProtocol } from "../simulated-protocol.ts";
+import { drawGrowths } from "../stage/draw-growths.ts";
+import { appendRaw, auditor, consumerGroup, produce, read, sendOnStream, transact } from "../stage/log-programs.ts";
+import type { TopicWorkload } from "../stage/stage.ts";
+import { type PlayPlan, TopicClients } from "../stage/topic-clients.ts";
+import { idsWorkload, orderedWorkload } from "./job-workloads.ts";
+import { tableWorkload } from "./table-workload.ts";
 
 /** The coordinators of transactions have five replicas at most. */
 const DAMAGED_DISKS_MAX = 2;

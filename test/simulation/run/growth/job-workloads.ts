@@ -1,12 +1,12 @@
 /** An ordered queue group with delayed and failing jobs, and jobs with ids. */
 
-import type { Job, SendOptions, WorkOptions } from "../../../../src/client/index.js";
-import { EPOCH_MS } from "../../../../src/testing/kernel/machine.js";
-import { Reading } from "../../checkers/ledger/reading.js";
-import { nameOf, type Place, type Sent } from "../../checkers/ledger/sent.js";
-import { violation } from "../../checkers/violation.js";
-import { injectedError } from "../injected-error.js";
-import { ignoreRefusal } from "../queues/sim-worker.js";
+import type { Job, SendOptions, WorkOptions } from "../../../../src/client/index.ts";
+import { EPOCH_MS } from "../../../../src/testing/kernel/machine.ts";
+import { Reading } from "../../checkers/ledger/reading.ts";
+import { nameOf, type Place, type Sent } from "../../checkers/ledger/sent.ts";
+import { violation } from "../../checkers/violation.ts";
+import { injectedError } from "../injected-error.ts";
+import { ignoreRefusal } from "../queues/sim-worker.ts";
 import {
   type Cast,
   drawKey,
@@ -19,7 +19,7 @@ import {
   type Stage,
   sendInBursts,
   type TopicWorkload,
-} from "../stage/stage.js";
+} from "../stage/stage.ts";
 
 /** No job becomes a dead letter. */
 const retries = { attempts: 1_000, delayMsMin: 50, delayMsMax: 1_000, lostLeases: 1_000 };

@@ -1,10 +1,10 @@
 /** A compacted topic whose tombstones stay briefly, and tables. */
 
-import type { Table } from "../../../../src/client/index.js";
-import type { KeyLedger } from "../../checkers/ledger/key-ledger.js";
-import { nameOf, type Sent } from "../../checkers/ledger/sent.js";
-import { violation } from "../../checkers/violation.js";
-import { ignoreRefusal } from "../queues/sim-worker.js";
+import type { Table } from "../../../../src/client/index.ts";
+import type { KeyLedger } from "../../checkers/ledger/key-ledger.ts";
+import { nameOf, type Sent } from "../../checkers/ledger/sent.ts";
+import { violation } from "../../checkers/violation.ts";
+import { ignoreRefusal } from "../queues/sim-worker.ts";
 import {
   drawKey,
   happens,
@@ -13,8 +13,8 @@ import {
   readLogs,
   sendInBursts,
   type TopicWorkload,
-} from "../stage/stage.js";
-import { endsAtDamage } from "../tiers/ends-at-damage.js";
+} from "../stage/stage.ts";
+import { endsAtDamage } from "../tiers/ends-at-damage.ts";
 
 const WAIT = { timeoutMs: 5_000 };
 

@@ -1,13 +1,13 @@
-import type { GroupObserver } from "../../../../src/core/broker/queues/state/group-observer.js";
-import type { Finish, GroupState } from "../../../../src/core/broker/queues/state/group-state.js";
-import type { QueueState } from "../../../../src/core/broker/queues/state/queue-state.js";
-import type { QueueStep } from "../../../../src/core/broker/queues/state/queue-steps.js";
-import type { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.js";
-import type { JobPromises } from "../../checkers/jobs/job-promises.js";
-import { isUnfinished, type JobStory, nameOf } from "../../checkers/jobs/job-story.js";
-import type { TenantLimits } from "../../checkers/jobs/tenant-limits.js";
-import type { World } from "../../kernel/world.js";
-import { SCHEDULE } from "../queues/queue-plan.js";
+import type { GroupObserver } from "../../../../src/core/broker/queues/state/group-observer.ts";
+import type { Finish, GroupState } from "../../../../src/core/broker/queues/state/group-state.ts";
+import type { QueueState } from "../../../../src/core/broker/queues/state/queue-state.ts";
+import type { QueueStep } from "../../../../src/core/broker/queues/state/queue-steps.ts";
+import type { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.ts";
+import type { JobPromises } from "../../checkers/jobs/job-promises.ts";
+import { isUnfinished, type JobStory, nameOf } from "../../checkers/jobs/job-story.ts";
+import type { TenantLimits } from "../../checkers/jobs/tenant-limits.ts";
+import type { World } from "../../kernel/world.ts";
+import { SCHEDULE } from "../queues/queue-plan.ts";
 
 interface GroupStoriesOptions {
   readonly id: number;

@@ -1,10 +1,10 @@
-import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.js";
-import { isUnfinished, jobsOfFlow, nameOf } from "../../checkers/jobs/job-story.js";
-import { SimClient, type SimClientOptions } from "../sim-client.js";
-import { type Ending, type Goal, stillWorking, type Workload } from "../simulated-protocol.js";
-import type { JobsObserver } from "./jobs-observer.js";
-import type { JobsPlan } from "./jobs-plan.js";
-import { awaitResults, type JobsLife, type JobsRun, operateJobs, sendJobs, workOnJobs } from "./jobs-programs.js";
+import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.ts";
+import { isUnfinished, jobsOfFlow, nameOf } from "../../checkers/jobs/job-story.ts";
+import { SimClient, type SimClientOptions } from "../sim-client.ts";
+import { type Ending, type Goal, stillWorking, type Workload } from "../simulated-protocol.ts";
+import type { JobsObserver } from "./jobs-observer.ts";
+import type { JobsPlan } from "./jobs-plan.ts";
+import { awaitResults, type JobsLife, type JobsRun, operateJobs, sendJobs, workOnJobs } from "./jobs-programs.ts";
 
 interface JobsClientsOptions extends Pick<SimClientOptions, "world" | "network" | "brokers" | "connect"> {
   readonly plan: JobsPlan;

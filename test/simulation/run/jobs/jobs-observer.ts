@@ -1,23 +1,23 @@
 import { crc32 } from "node:zlib";
-import type { ReplicaSetId } from "../../../../src/base/ids.js";
-import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import type { Frame } from "../../../../src/base/records/frame.js";
-import type { JobPlace } from "../../../../src/client/index.js";
-import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
-import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.js";
-import { decodeSteps } from "../../../../src/core/broker/queues/state/queue-steps.js";
-import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.js";
-import type { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
-import type { Proposal } from "../../../../src/core/replica/replica-ports.js";
-import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.js";
-import { JobPromises } from "../../checkers/jobs/job-promises.js";
-import type { IntendedJob, JobStory } from "../../checkers/jobs/job-story.js";
-import { TenantLimits } from "../../checkers/jobs/tenant-limits.js";
-import { SameQueueState } from "../../checkers/queues/same-queue-state.js";
-import { type Problem, Violation } from "../../checkers/violation.js";
-import type { QueueObserverOptions } from "../queues/queue-observer.js";
-import { SCHEDULE } from "../queues/queue-plan.js";
-import { GroupStories } from "./group-stories.js";
+import type { ReplicaSetId } from "../../../../src/base/ids.ts";
+import { EntryKind } from "../../../../src/base/records/entry-kind.ts";
+import type { Frame } from "../../../../src/base/records/frame.ts";
+import type { JobPlace } from "../../../../src/client/index.ts";
+import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.ts";
+import { decodeSteps } from "../../../../src/core/broker/queues/state/queue-steps.ts";
+import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.ts";
+import type { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.ts";
+import type { Proposal } from "../../../../src/core/replica/replica-ports.ts";
+import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.ts";
+import { JobPromises } from "../../checkers/jobs/job-promises.ts";
+import type { IntendedJob, JobStory } from "../../checkers/jobs/job-story.ts";
+import { TenantLimits } from "../../checkers/jobs/tenant-limits.ts";
+import { SameQueueState } from "../../checkers/queues/same-queue-state.ts";
+import { type Problem, Violation } from "../../checkers/violation.ts";
+import type { QueueObserverOptions } from "../queues/queue-observer.ts";
+import { SCHEDULE } from "../queues/queue-plan.ts";
+import { GroupStories } from "./group-stories.ts";
 
 interface ObservedPartition {
   /** The last entry that any replica has applied. */

@@ -1,6 +1,6 @@
-import type { QueueOptions } from "../../../../src/client/index.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import { isTimeCertain, type Plan, type TopicPlan } from "../plan.js";
+import type { QueueOptions } from "../../../../src/client/index.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import { isTimeCertain, type Plan, type TopicPlan } from "../plan.ts";
 
 export interface JobsPlan {
   readonly groups: readonly JobsGroupPlan[];

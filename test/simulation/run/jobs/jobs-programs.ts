@@ -1,15 +1,15 @@
 /** What the clients of a run with `--jobs` do. */
 
-import { type Flow, type FlowResult, type Job, type JobPlace, QuireError } from "../../../../src/client/index.js";
-import { EPOCH_MS } from "../../../../src/testing/kernel/machine.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import { type IntendedJob, isUnfinished, type JobStory, resultOf } from "../../checkers/jobs/job-story.js";
-import { injectedError } from "../injected-error.js";
-import { SCHEDULE } from "../queues/queue-plan.js";
-import { ignoreRefusal } from "../queues/sim-worker.js";
-import type { ClientLife } from "../sim-client.js";
-import type { JobsObserver } from "./jobs-observer.js";
-import { type JobsGroupPlan, type JobsPlan, type JobsWorkerPlan, OUTPUT, oneOf } from "./jobs-plan.js";
+import { type Flow, type FlowResult, type Job, type JobPlace, QuireError } from "../../../../src/client/index.ts";
+import { EPOCH_MS } from "../../../../src/testing/kernel/machine.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import { type IntendedJob, isUnfinished, type JobStory, resultOf } from "../../checkers/jobs/job-story.ts";
+import { injectedError } from "../injected-error.ts";
+import { SCHEDULE } from "../queues/queue-plan.ts";
+import { ignoreRefusal } from "../queues/sim-worker.ts";
+import type { ClientLife } from "../sim-client.ts";
+import type { JobsObserver } from "./jobs-observer.ts";
+import { type JobsGroupPlan, type JobsPlan, type JobsWorkerPlan, OUTPUT, oneOf } from "./jobs-plan.ts";
 
 /** What the clients share. It survives their crashes. */
 export interface JobsRun {

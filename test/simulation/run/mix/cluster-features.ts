@@ -1,19 +1,19 @@
 /** Settings, operations and faults that concern all clients of a run. ../README.md describes them. */
-import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import { KIB } from "../../../../src/base/limits.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import { LASTING_FAULTS } from "../aftermath/lasting-faults.js";
-import { newTopic, newWrites } from "../aftermath/new-writes.js";
-import { backups } from "../copies/backups.js";
-import { mirror } from "../copies/mirror.js";
-import { DECEPTIVE, type FaultKind, MACHINE_FAULTS, RACK_FAULTS } from "../fault-kinds.js";
-import { checkSpread } from "../machines.js";
-import { drawOperations } from "../operations/cluster-changes.js";
-import { upgrade } from "../operations/upgrade.js";
-import { losableDisks, type Plan } from "../plan.js";
-import { withTiers } from "../tiers/tiers-plan.js";
-import type { Feature, PlanContext } from "./feature.js";
-import { parkingFeature } from "./parking-feature.js";
+import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { KIB } from "../../../../src/base/limits.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import { LASTING_FAULTS } from "../aftermath/lasting-faults.ts";
+import { newTopic, newWrites } from "../aftermath/new-writes.ts";
+import { backups } from "../copies/backups.ts";
+import { mirror } from "../copies/mirror.ts";
+import { DECEPTIVE, type FaultKind, MACHINE_FAULTS, RACK_FAULTS } from "../fault-kinds.ts";
+import { checkSpread } from "../machines.ts";
+import { drawOperations } from "../operations/cluster-changes.ts";
+import { upgrade } from "../operations/upgrade.ts";
+import { losableDisks, type Plan } from "../plan.ts";
+import { withTiers } from "../tiers/tiers-plan.ts";
+import type { Feature, PlanContext } from "./feature.ts";
+import { parkingFeature } from "./parking-feature.ts";
 
 const RELEASED_LEVEL = NEWEST_FEATURE_LEVEL - 1;
 

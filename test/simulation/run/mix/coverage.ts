@@ -1,10 +1,10 @@
 /** Tells which pairs of features have met in mixed runs, and which of their rare paths have run. */
-import { FAULT_KINDS, isDeceptive } from "../fault-kinds.js";
-import { figureOf, type Tally } from "../tally.js";
-import { canMeet } from "./draw-names.js";
-import type { Feature, MixPlan } from "./feature.js";
-import { FEATURES } from "./features.js";
-import { RARE_LOG_LINES } from "./rare-log-lines.js";
+import { FAULT_KINDS, isDeceptive } from "../fault-kinds.ts";
+import { figureOf, type Tally } from "../tally.ts";
+import { canMeet } from "./draw-names.ts";
+import type { Feature, MixPlan } from "./feature.ts";
+import { FEATURES } from "./features.ts";
+import { RARE_LOG_LINES } from "./rare-log-lines.ts";
 
 const pairsOf = (features: readonly Feature[]): (readonly [string, string])[] =>
   features.flatMap((a, at) => features.slice(at + 1).map((b) => [a.name, b.name] as const));

@@ -1,13 +1,13 @@
-import type { World } from "../../kernel/world.js";
-import { FAULT_KINDS, type FaultKind } from "../fault-kinds.js";
-import { drawPlan, type FaultSeconds, type Plan, type PlanOptions, type TopicPlan } from "../plan.js";
-import type { ProtocolPlan } from "../simulated-protocol.js";
-import { drawGrowths } from "../stage/draw-growths.js";
-import { auditor } from "../stage/log-programs.js";
-import { type PlayPlan, TopicClients } from "../stage/topic-clients.js";
-import { drawNames, withNeeds } from "./draw-names.js";
-import { type Feature, type FeatureContext, type MixPlan, SHARED } from "./feature.js";
-import { FEATURES } from "./features.js";
+import type { World } from "../../kernel/world.ts";
+import { FAULT_KINDS, type FaultKind } from "../fault-kinds.ts";
+import { drawPlan, type FaultSeconds, type Plan, type PlanOptions, type TopicPlan } from "../plan.ts";
+import type { ProtocolPlan } from "../simulated-protocol.ts";
+import { drawGrowths } from "../stage/draw-growths.ts";
+import { auditor } from "../stage/log-programs.ts";
+import { type PlayPlan, TopicClients } from "../stage/topic-clients.ts";
+import { drawNames, withNeeds } from "./draw-names.ts";
+import { type Feature, type FeatureContext, type MixPlan, SHARED } from "./feature.ts";
+import { FEATURES } from "./features.ts";
 
 /** The topics that brokers create have three replicas. */
 const DAMAGED_DISKS_MAX = 1;

@@ -3,10 +3,10 @@
  * met least in its round (Cohen and others, "The AETG System", 1997). Independent draws would need more than twice as
  * many features in a run for the same pairs, and such a run takes four times as long.
  */
-import { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import { FAULT_KINDS, isDeceptive } from "../fault-kinds.js";
-import type { Mode } from "../plan.js";
-import { FEATURES } from "./features.js";
+import { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import { FAULT_KINDS, isDeceptive } from "../fault-kinds.ts";
+import type { Mode } from "../plan.ts";
+import { FEATURES } from "./features.ts";
 
 /** Every pair of features is drawn in seeds 1 to 100, again in seeds 101 to 200, and so on. */
 export const ROUND_SEEDS = 100;

@@ -1,7 +1,7 @@
-import { isInternalTopic } from "../../../../src/base/topics/coordinator-topic.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { Plan } from "../plan.js";
-import type { Cast, Stage } from "../stage/stage.js";
+import { isInternalTopic } from "../../../../src/base/topics/coordinator-topic.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { Plan } from "../plan.ts";
+import type { Cast, Stage } from "../stage/stage.ts";
 
 /** The topic that the clients of all protocols share. */
 export const SHARED = "common";

@@ -1,6 +1,6 @@
 /** The gRPC clients of the shared topic. */
-import { features } from "../../../../src/base/feature-level.js";
-import { orderedGroup, sendExpiring, sendOrdered, unorderedGroup } from "../growth/job-workloads.js";
+import { features } from "../../../../src/base/feature-level.ts";
+import { orderedGroup, sendExpiring, sendOrdered, unorderedGroup } from "../growth/job-workloads.ts";
 import {
   appendRaw,
   appendWithKeys,
@@ -10,8 +10,8 @@ import {
   read,
   sendOnStream,
   transact,
-} from "../stage/log-programs.js";
-import type { Feature } from "./feature.js";
+} from "../stage/log-programs.ts";
+import type { Feature } from "./feature.ts";
 
 export const grpcFeatures: readonly Feature[] = [
   {

@@ -1,7 +1,7 @@
-import type { FaultKind } from "../fault-kinds.js";
-import type { Plan } from "../plan.js";
-import type { SimulatedProtocol } from "../simulated-protocol.js";
-import type { Feature, PlanContext } from "./feature.js";
+import type { FaultKind } from "../fault-kinds.ts";
+import type { Plan } from "../plan.ts";
+import type { SimulatedProtocol } from "../simulated-protocol.ts";
+import type { Feature, PlanContext } from "./feature.ts";
 
 type GuestOptions = Omit<Feature, "name" | "plan" | "cast"> & {
   /** Whether its plain producers and readers are part of its checks. */

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { World } from "../../kernel/world.js";
-import { emptyTally } from "../tally.js";
-import { countPairs, coverageOf } from "./coverage.js";
-import { drawMix, MIX_NAMES } from "./draw-mix.js";
-import { canMeet, drawNames, ROUND_SEEDS } from "./draw-names.js";
-import { FEATURES } from "./features.js";
-import { shrink } from "./shrink.js";
+import { World } from "../../kernel/world.ts";
+import { emptyTally } from "../tally.ts";
+import { countPairs, coverageOf } from "./coverage.ts";
+import { drawMix, MIX_NAMES } from "./draw-mix.ts";
+import { canMeet, drawNames, ROUND_SEEDS } from "./draw-names.ts";
+import { FEATURES } from "./features.ts";
+import { shrink } from "./shrink.ts";
 
 const planOf = (seed: number, only?: readonly string[]) =>
   drawMix(new World({ seed }), { mode: "within", minutes: 0.25, mixed: true, only });

@@ -1,9 +1,9 @@
 /** Brokers park every partition that is idle for a moment, and one client uses a topic rarely enough for that. */
-import { text } from "../../../../src/client/index.js";
-import { violation } from "../../checkers/violation.js";
-import { ignoreRefusal } from "../queues/sim-worker.js";
-import type { Cast, Life, Stage } from "../stage/stage.js";
-import type { Feature } from "./feature.js";
+import { text } from "../../../../src/client/index.ts";
+import { violation } from "../../checkers/violation.ts";
+import { ignoreRefusal } from "../queues/sim-worker.ts";
+import type { Cast, Life, Stage } from "../stage/stage.ts";
+import type { Feature } from "./feature.ts";
 
 const QUIET = "quiet";
 const PARKED = "parked replicas";

@@ -1,14 +1,14 @@
 /** The workloads of gRPC clients that have topics and checks of their own. */
-import { withCompaction } from "../compaction/compaction-plan.js";
-import { withGrowths } from "../growth/growth-simulation.js";
-import { idsWorkload } from "../growth/job-workloads.js";
-import { tableWorkload } from "../growth/table-workload.js";
-import { withJobs } from "../jobs/jobs-plan.js";
-import type { Plan } from "../plan.js";
-import { withQueues } from "../queues/queue-plan.js";
-import { withTransactions } from "../transactions/transaction-plan.js";
-import type { Feature, PlanContext } from "./feature.js";
-import { guest } from "./guest.js";
+import { withCompaction } from "../compaction/compaction-plan.ts";
+import { withGrowths } from "../growth/growth-simulation.ts";
+import { idsWorkload } from "../growth/job-workloads.ts";
+import { tableWorkload } from "../growth/table-workload.ts";
+import { withJobs } from "../jobs/jobs-plan.ts";
+import type { Plan } from "../plan.ts";
+import { withQueues } from "../queues/queue-plan.ts";
+import { withTransactions } from "../transactions/transaction-plan.ts";
+import type { Feature, PlanContext } from "./feature.ts";
+import { guest } from "./guest.ts";
 
 export const workloadFeatures: readonly Feature[] = [
   { name: "logs", paths: ["acknowledged", "merged", "handled"], plan: withPlainClients },

@@ -1,12 +1,12 @@
-import { KIB } from "../../../../src/base/limits.js";
-import { type Quire, QuireError } from "../../../../src/client/index.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { BrokerKeeper } from "../broker-keeper.js";
-import type { ClusterSimulation } from "../cluster-simulation.js";
-import type { OperationsPlan } from "../plan.js";
-import type { SimBroker } from "../sim-broker.js";
-import { type ClientLife, SimClient } from "../sim-client.js";
-import { newestMetadata } from "./unfinished-operations.js";
+import { KIB } from "../../../../src/base/limits.ts";
+import { type Quire, QuireError } from "../../../../src/client/index.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { BrokerKeeper } from "../broker-keeper.ts";
+import type { ClusterSimulation } from "../cluster-simulation.ts";
+import type { OperationsPlan } from "../plan.ts";
+import type { SimBroker } from "../sim-broker.ts";
+import { type ClientLife, SimClient } from "../sim-client.ts";
+import { newestMetadata } from "./unfinished-operations.ts";
 
 /** Brokers are chosen at random, so a removal may take the last one of a rack. */
 const ANY_RACKS = { allowFewerDomains: true };

@@ -1,11 +1,11 @@
-import { METADATA_REPLICA_SET, type NodeId } from "../../../../src/base/ids.js";
-import type { MetadataSections } from "../../../../src/core/cluster/metadata/metadata-sections.js";
-import { Violation } from "../../checkers/violation.js";
-import type { ClusterSimulation } from "../cluster-simulation.js";
-import type { SimBroker } from "../sim-broker.js";
-import type { Ending } from "../simulated-protocol.js";
-import { stallReceiver } from "./stall-receiver.js";
-import { newestMetadata, whyOperationsUnfinished } from "./unfinished-operations.js";
+import { METADATA_REPLICA_SET, type NodeId } from "../../../../src/base/ids.ts";
+import type { MetadataSections } from "../../../../src/core/cluster/metadata/metadata-sections.ts";
+import { Violation } from "../../checkers/violation.ts";
+import type { ClusterSimulation } from "../cluster-simulation.ts";
+import type { SimBroker } from "../sim-broker.ts";
+import type { Ending } from "../simulated-protocol.ts";
+import { stallReceiver } from "./stall-receiver.ts";
+import { newestMetadata, whyOperationsUnfinished } from "./unfinished-operations.ts";
 
 /** The time in which replicas catch up after the faults, at pace 1. */
 const CALM_MS = 10_000;

@@ -1,9 +1,9 @@
-import type { NodeId, ReplicaSetId } from "../../../../src/base/ids.js";
-import { isRebuilding } from "../../../../src/core/cluster/metadata/partition-move.js";
-import { Violation } from "../../checkers/violation.js";
-import type { ClusterSimulation } from "../cluster-simulation.js";
-import type { SimBroker } from "../sim-broker.js";
-import { newestMetadata } from "./unfinished-operations.js";
+import type { NodeId, ReplicaSetId } from "../../../../src/base/ids.ts";
+import { isRebuilding } from "../../../../src/core/cluster/metadata/partition-move.ts";
+import { Violation } from "../../checkers/violation.ts";
+import type { ClusterSimulation } from "../cluster-simulation.ts";
+import type { SimBroker } from "../sim-broker.ts";
+import { newestMetadata } from "./unfinished-operations.ts";
 
 /** Long enough for the disk to count as hung, and for another plan. Times are at pace 1. */
 const STALL_MS = 6_000;

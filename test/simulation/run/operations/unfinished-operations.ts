@@ -1,7 +1,7 @@
-import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
-import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
-import type { MetadataSections } from "../../../../src/core/cluster/metadata/metadata-sections.js";
-import type { SimBroker } from "../sim-broker.js";
+import { METADATA_REPLICA_SET } from "../../../../src/base/ids.ts";
+import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.ts";
+import type { MetadataSections } from "../../../../src/core/cluster/metadata/metadata-sections.ts";
+import type { SimBroker } from "../sim-broker.ts";
 
 /** Returns the newest metadata that a running broker has applied. */
 export function newestMetadata(brokers: readonly SimBroker[]): MetadataSections | undefined {

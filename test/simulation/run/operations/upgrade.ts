@@ -1,10 +1,10 @@
 /** A rolling upgrade under load and faults, and the rise of the feature level after it. */
-import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import { type Quire, QuireError } from "../../../../src/client/index.js";
-import { violation } from "../../checkers/violation.js";
-import type { FeatureContext } from "../mix/feature.js";
-import type { SimBroker } from "../sim-broker.js";
-import type { Cast, Life, Stage } from "../stage/stage.js";
+import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { type Quire, QuireError } from "../../../../src/client/index.ts";
+import { violation } from "../../checkers/violation.ts";
+import type { FeatureContext } from "../mix/feature.ts";
+import type { SimBroker } from "../sim-broker.ts";
+import type { Cast, Life, Stage } from "../stage/stage.ts";
 
 const TOPIC = "levels";
 const STEP_MS = 200;

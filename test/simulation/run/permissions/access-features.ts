@@ -1,17 +1,17 @@
 /** Logins, rules and quotas. Clients without credentials may do everything, so the other features need no logins. */
 import { Metadata } from "@grpc/grpc-js";
-import { toRefusal } from "../../../../src/base/errors.js";
-import { text } from "../../../../src/client/index.js";
-import { callUnary } from "../../../../src/wire/call.js";
-import { produceService } from "../../../../src/wire/services.js";
-import { violation } from "../../checkers/violation.js";
-import type { Feature } from "../mix/feature.js";
-import { ignoreRefusal } from "../queues/sim-worker.js";
-import { type Cast, drawKey, HOUR_MS, type Life, noteOutcome, pace } from "../stage/stage.js";
-import { grpcRepertoire } from "./grpc-repertoire.js";
-import { rulesFeature } from "./rules-feature.js";
-import { OTHER_HOSTS } from "./trial.js";
-import { CALL_MS, connectAs } from "./visitor.js";
+import { toRefusal } from "../../../../src/base/errors.ts";
+import { text } from "../../../../src/client/index.ts";
+import { callUnary } from "../../../../src/wire/call.ts";
+import { produceService } from "../../../../src/wire/services.ts";
+import { violation } from "../../checkers/violation.ts";
+import type { Feature } from "../mix/feature.ts";
+import { ignoreRefusal } from "../queues/sim-worker.ts";
+import { type Cast, drawKey, HOUR_MS, type Life, noteOutcome, pace } from "../stage/stage.ts";
+import { grpcRepertoire } from "./grpc-repertoire.ts";
+import { rulesFeature } from "./rules-feature.ts";
+import { OTHER_HOSTS } from "./trial.ts";
+import { CALL_MS, connectAs } from "./visitor.ts";
 
 const EFFECTS = ["read", "written", "changed", "emptied", "destroyed"];
 

@@ -1,4 +1,4 @@
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
 import {
   type Deed,
   judge,
@@ -8,7 +8,7 @@ import {
   type Rule,
   type User,
   type Verdict,
-} from "../../checkers/permissions/judge.js";
+} from "../../checkers/permissions/judge.ts";
 
 const RESOURCES = ["topic", "group", "vhost", "exchange", "queue", "mqtt"] as const;
 const OPERATIONS = ["read", "write", "create", "alter", "delete", "describe"] as const;

@@ -1,15 +1,15 @@
 /** Topics and queue groups, and the ways of gRPC clients, the console, backups and mirrors. */
 // The client loads it on demand, which would take real time.
-import { injectedError } from "../injected-error.js";
-import "../../../../src/client/backup/backup-calls.js";
-import { text } from "../../../../src/client/index.js";
-import { changeRoutes } from "../../../../src/console/api/change-routes.js";
-import { jobRoutes } from "../../../../src/console/api/job-routes.js";
-import { recordRoutes } from "../../../../src/console/api/record-routes.js";
-import { ignoreRefusal } from "../queues/sim-worker.js";
-import { CHANGED_RETENTION_MS, type Data, type Door, NO_NAMES, type Repertoire, type Trial } from "./repertoire.js";
-import { contentsOf } from "./trial.js";
-import type { Visitor } from "./visitor.js";
+import { injectedError } from "../injected-error.ts";
+import "../../../../src/client/backup/backup-calls.ts";
+import { text } from "../../../../src/client/index.ts";
+import { changeRoutes } from "../../../../src/console/api/change-routes.ts";
+import { jobRoutes } from "../../../../src/console/api/job-routes.ts";
+import { recordRoutes } from "../../../../src/console/api/record-routes.ts";
+import { ignoreRefusal } from "../queues/sim-worker.ts";
+import { CHANGED_RETENTION_MS, type Data, type Door, NO_NAMES, type Repertoire, type Trial } from "./repertoire.ts";
+import { contentsOf } from "./trial.ts";
+import type { Visitor } from "./visitor.ts";
 
 export const TOPIC_DOORS: readonly Door[] = [
   "topic read",

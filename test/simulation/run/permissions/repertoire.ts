@@ -1,8 +1,8 @@
 /** What a protocol adds to the trials of permissions: data to protect, and ways to reach it. */
-import type { Quire } from "../../../../src/client/index.js";
-import type { Effect } from "../../checkers/permissions/judge.js";
-import type { Life } from "../stage/stage.js";
-import type { Visitor } from "./visitor.js";
+import type { Quire } from "../../../../src/client/index.ts";
+import type { Effect } from "../../checkers/permissions/judge.ts";
+import type { Life } from "../stage/stage.ts";
+import type { Visitor } from "./visitor.ts";
 
 /** Each way meets every scene that offers one of its doors, also those of other protocols. */
 export interface Repertoire {

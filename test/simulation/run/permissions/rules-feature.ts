@@ -1,8 +1,8 @@
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { Feature } from "../mix/feature.js";
-import type { Cast, Life, Stage } from "../stage/stage.js";
-import type { Repertoire } from "./repertoire.js";
-import { type Pairing, PermissionTrial } from "./trial.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { Feature } from "../mix/feature.ts";
+import type { Cast, Life, Stage } from "../stage/stage.ts";
+import type { Repertoire } from "./repertoire.ts";
+import { type Pairing, PermissionTrial } from "./trial.ts";
 
 /** The repertoires of the features that a run has. */
 const repertoires = new WeakMap<Stage, Repertoire[]>();

@@ -1,12 +1,12 @@
 /** One way against one piece of data: users who must fail try it first, and then one who must succeed. */
-import { type Quire, QuireError, text } from "../../../../src/client/index.js";
-import type { IdentityView } from "../../../../src/core/cluster/access-info.js";
-import type { Deed, Effect, Named, Permission, Rule } from "../../checkers/permissions/judge.js";
-import { Violation } from "../../checkers/violation.js";
-import type { Life } from "../stage/stage.js";
-import { BROAD_RULES, drawRules } from "./draw-rules.js";
-import { CHANGED_RETENTION_MS, type Data, type Door, type Scene, type Trial, type Way } from "./repertoire.js";
-import { CALL_MS, Visitor } from "./visitor.js";
+import { type Quire, QuireError, text } from "../../../../src/client/index.ts";
+import type { IdentityView } from "../../../../src/core/cluster/access-info.ts";
+import type { Deed, Effect, Named, Permission, Rule } from "../../checkers/permissions/judge.ts";
+import { Violation } from "../../checkers/violation.ts";
+import type { Life } from "../stage/stage.ts";
+import { BROAD_RULES, drawRules } from "./draw-rules.ts";
+import { CHANGED_RETENTION_MS, type Data, type Door, type Scene, type Trial, type Way } from "./repertoire.ts";
+import { CALL_MS, Visitor } from "./visitor.ts";
 
 export interface Pairing {
   readonly title: string;

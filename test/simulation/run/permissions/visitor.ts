@@ -1,12 +1,12 @@
-import { connectWith } from "../../../../src/client/connect.js";
-import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.js";
-import { type Quire, type Topic, text } from "../../../../src/client/index.js";
-import type { ConnectOptions } from "../../../../src/client/options/connect-options.js";
-import { findRoute, type Route } from "../../../../src/console/api/routes.js";
-import type { ByteSocket } from "../../../../src/server/listener/socket-port.js";
-import { timingOptions } from "../sim-client.js";
-import type { RoleLife } from "../stage/stage.js";
-import type { Trial } from "./repertoire.js";
+import { connectWith } from "../../../../src/client/connect.ts";
+import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.ts";
+import { type Quire, type Topic, text } from "../../../../src/client/index.ts";
+import type { ConnectOptions } from "../../../../src/client/options/connect-options.ts";
+import { findRoute, type Route } from "../../../../src/console/api/routes.ts";
+import type { ByteSocket } from "../../../../src/server/listener/socket-port.ts";
+import { timingOptions } from "../sim-client.ts";
+import type { RoleLife } from "../stage/stage.ts";
+import type { Trial } from "./repertoire.ts";
 
 export const CALL_MS = 2_000;
 

@@ -1,11 +1,11 @@
-import { bytes, type SendJobOptions } from "../../../../src/client/index.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import { collidingKeys } from "../../../support/colliding-keys.js";
-import { lotHeader } from "../../checkers/queues/lots.js";
-import { digestOf, type HistoryRecorder, outcomeOf } from "../history-recorder.js";
-import type { ClientLife } from "../sim-client.js";
-import type { QueueObserver } from "./queue-observer.js";
-import type { SenderPlan } from "./queue-plan.js";
+import { bytes, type SendJobOptions } from "../../../../src/client/index.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import { collidingKeys } from "../../../support/colliding-keys.ts";
+import { lotHeader } from "../../checkers/queues/lots.ts";
+import { digestOf, type HistoryRecorder, outcomeOf } from "../history-recorder.ts";
+import type { ClientLife } from "../sim-client.ts";
+import type { QueueObserver } from "./queue-observer.ts";
+import type { SenderPlan } from "./queue-plan.ts";
 
 export interface JobSenderOptions {
   readonly plan: SenderPlan;

@@ -1,9 +1,9 @@
-import { isStrict } from "../../../../src/base/queues/queue-settings.js";
-import type { QueueGroupInfo } from "../../../../src/core/cluster/queue-info.js";
-import { HandlerCalls } from "../../checkers/queues/handler-calls.js";
-import { JobLedger } from "../../checkers/queues/job-ledger.js";
-import { changeProblem, type RuleContext } from "../../checkers/queues/job-rules.js";
-import type { Problem } from "../../checkers/violation.js";
+import { isStrict } from "../../../../src/base/queues/queue-settings.ts";
+import type { QueueGroupInfo } from "../../../../src/core/cluster/queue-info.ts";
+import { HandlerCalls } from "../../checkers/queues/handler-calls.ts";
+import { JobLedger } from "../../checkers/queues/job-ledger.ts";
+import { changeProblem, type RuleContext } from "../../checkers/queues/job-rules.ts";
+import type { Problem } from "../../checkers/violation.ts";
 
 /** The checkers of one queue group in one partition. */
 export class ObservedGroup {

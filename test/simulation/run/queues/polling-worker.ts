@@ -1,12 +1,12 @@
-import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
-import { callUnary } from "../../../../src/wire/call.js";
-import type { JobMessage } from "../../../../src/wire/generated/messages.js";
-import { OUTCOMES } from "../../../../src/wire/messages/queue-messages.js";
-import { queueService } from "../../../../src/wire/services.js";
-import type { HandlerCall } from "../../checkers/queues/handler-calls.js";
-import type { ClientLife } from "../sim-client.js";
-import { valueIn } from "./queue-facts.js";
-import { drawBehaviour, ignoreRefusal, type SimWorkerOptions } from "./sim-worker.js";
+import type { SimNetwork } from "../../../../src/testing/network/sim-network.ts";
+import { callUnary } from "../../../../src/wire/call.ts";
+import type { JobMessage } from "../../../../src/wire/generated/messages.ts";
+import { OUTCOMES } from "../../../../src/wire/messages/queue-messages.ts";
+import { queueService } from "../../../../src/wire/services.ts";
+import type { HandlerCall } from "../../checkers/queues/handler-calls.ts";
+import type { ClientLife } from "../sim-client.ts";
+import { valueIn } from "./queue-facts.ts";
+import { drawBehaviour, ignoreRefusal, type SimWorkerOptions } from "./sim-worker.ts";
 
 type Channel = ReturnType<ReturnType<SimNetwork["portsOf"]>["dial"]>;
 

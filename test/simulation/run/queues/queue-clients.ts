@@ -1,16 +1,16 @@
-import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
-import type { World } from "../../kernel/world.js";
-import type { HistoryRecorder } from "../history-recorder.js";
-import { type ClientLife, SimClient, type SimClientOptions } from "../sim-client.js";
-import { type Ending, type Goal, obstacleOf, stillWorking, type Workload } from "../simulated-protocol.js";
-import { sendJobs } from "./job-sender.js";
-import { runPollingWorker } from "./polling-worker.js";
-import type { QueueObserver } from "./queue-observer.js";
-import { operateQueues } from "./queue-operator.js";
-import type { QueueGroupPlan, QueuesPlan, WorkerPlan } from "./queue-plan.js";
-import { runWorker } from "./sim-worker.js";
+import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { SimNetwork } from "../../../../src/testing/network/sim-network.ts";
+import type { World } from "../../kernel/world.ts";
+import type { HistoryRecorder } from "../history-recorder.ts";
+import { type ClientLife, SimClient, type SimClientOptions } from "../sim-client.ts";
+import { type Ending, type Goal, obstacleOf, stillWorking, type Workload } from "../simulated-protocol.ts";
+import { sendJobs } from "./job-sender.ts";
+import { runPollingWorker } from "./polling-worker.ts";
+import type { QueueObserver } from "./queue-observer.ts";
+import { operateQueues } from "./queue-operator.ts";
+import type { QueueGroupPlan, QueuesPlan, WorkerPlan } from "./queue-plan.ts";
+import { runWorker } from "./sim-worker.ts";
 
 export interface QueueClientsOptions {
   readonly world: World;

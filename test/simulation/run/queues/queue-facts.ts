@@ -1,8 +1,8 @@
-import type { QueueGroupInfo, ScheduleInfo } from "../../../../src/core/cluster/queue-info.js";
-import type { SentJob } from "../../checkers/queues/appended-jobs.js";
-import type { GroupLimits } from "../../checkers/queues/group-limits.js";
-import type { TrueTime } from "../../checkers/queues/job-record.js";
-import type { Problem } from "../../checkers/violation.js";
+import type { QueueGroupInfo, ScheduleInfo } from "../../../../src/core/cluster/queue-info.ts";
+import type { SentJob } from "../../checkers/queues/appended-jobs.ts";
+import type { GroupLimits } from "../../checkers/queues/group-limits.ts";
+import type { TrueTime } from "../../checkers/queues/job-record.ts";
+import type { Problem } from "../../checkers/violation.ts";
 
 /** What the observer of a partition must know about the rest of a run. */
 export interface QueueFacts {

@@ -1,11 +1,11 @@
-import { unreachable } from "../../../../src/base/assert.js";
-import { bytes, type Queue } from "../../../../src/client/index.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { ClientLife } from "../sim-client.js";
-import { requestOf } from "./queue-facts.js";
-import type { QueueObserver } from "./queue-observer.js";
-import type { Operation, QueuesPlan } from "./queue-plan.js";
-import { ignoreRefusal } from "./sim-worker.js";
+import { unreachable } from "../../../../src/base/assert.ts";
+import { bytes, type Queue } from "../../../../src/client/index.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { ClientLife } from "../sim-client.ts";
+import { requestOf } from "./queue-facts.ts";
+import type { QueueObserver } from "./queue-observer.ts";
+import type { Operation, QueuesPlan } from "./queue-plan.ts";
+import { ignoreRefusal } from "./sim-worker.ts";
 
 export interface QueueOperatorOptions {
   readonly plan: QueuesPlan;

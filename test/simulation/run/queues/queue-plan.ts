@@ -1,7 +1,7 @@
-import type { QueueOptions } from "../../../../src/client/index.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import { filterFrom, LOTS } from "../../checkers/queues/lots.js";
-import type { Plan, TopicPlan } from "../plan.js";
+import type { QueueOptions } from "../../../../src/client/index.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import { filterFrom, LOTS } from "../../checkers/queues/lots.ts";
+import type { Plan, TopicPlan } from "../plan.ts";
 
 export interface QueuesPlan {
   readonly senders: readonly SenderPlan[];

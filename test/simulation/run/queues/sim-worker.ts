@@ -1,11 +1,11 @@
-import { bytes, type Job, QuireError } from "../../../../src/client/index.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { CallResult, HandlerCall } from "../../checkers/queues/handler-calls.js";
-import { injectedError } from "../injected-error.js";
-import type { ClientLife } from "../sim-client.js";
-import { valueIn } from "./queue-facts.js";
-import type { QueueObserver } from "./queue-observer.js";
-import type { QueueGroupPlan, WorkerPlan } from "./queue-plan.js";
+import { bytes, type Job, QuireError } from "../../../../src/client/index.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { CallResult, HandlerCall } from "../../checkers/queues/handler-calls.ts";
+import { injectedError } from "../injected-error.ts";
+import type { ClientLife } from "../sim-client.ts";
+import { valueIn } from "./queue-facts.ts";
+import type { QueueObserver } from "./queue-observer.ts";
+import type { QueueGroupPlan, WorkerPlan } from "./queue-plan.ts";
 
 export interface SimWorkerOptions {
   readonly group: QueueGroupPlan;

@@ -1,4 +1,4 @@
-import type { Life } from "./stage.js";
+import type { Life } from "./stage.ts";
 
 const AIMED_FAULT_MS_MAX = 2_500;
 

@@ -1,5 +1,5 @@
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { PlayPlan } from "./topic-clients.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { PlayPlan } from "./topic-clients.ts";
 
 /** Draws the first number of partitions of a topic, and two growths within the time of the faults. */
 export function drawGrowths(

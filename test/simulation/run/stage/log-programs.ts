@@ -1,15 +1,15 @@
 /** Programs that use a topic as a log, through gRPC. */
-import { toRefusal } from "../../../../src/base/errors.js";
-import { type GrownTopic, routedByOf, routeKey } from "../../../../src/base/topics/growth.js";
-import { COMPRESS_BYTES_MIN } from "../../../../src/client/compression/batch-compressor.js";
-import type { HandlerContext } from "../../../../src/client/index.js";
-import { openBidi } from "../../../../src/wire/call.js";
-import type { SendResponse } from "../../../../src/wire/generated/messages.js";
-import { produceService } from "../../../../src/wire/services.js";
-import { fromStatus } from "../../../../src/wire/status.js";
-import type { Stored } from "../../checkers/ledger/key-ledger.js";
-import type { Place, Sent } from "../../checkers/ledger/sent.js";
-import { ignoreRefusal } from "../queues/sim-worker.js";
+import { toRefusal } from "../../../../src/base/errors.ts";
+import { type GrownTopic, routedByOf, routeKey } from "../../../../src/base/topics/growth.ts";
+import { COMPRESS_BYTES_MIN } from "../../../../src/client/compression/batch-compressor.ts";
+import type { HandlerContext } from "../../../../src/client/index.ts";
+import { openBidi } from "../../../../src/wire/call.ts";
+import type { SendResponse } from "../../../../src/wire/generated/messages.ts";
+import { produceService } from "../../../../src/wire/services.ts";
+import { fromStatus } from "../../../../src/wire/status.ts";
+import type { Stored } from "../../checkers/ledger/key-ledger.ts";
+import type { Place, Sent } from "../../checkers/ledger/sent.ts";
+import { ignoreRefusal } from "../queues/sim-worker.ts";
 import {
   type Cast,
   callAny,
@@ -23,7 +23,7 @@ import {
   readLogs,
   type Stage,
   sendInBursts,
-} from "./stage.js";
+} from "./stage.ts";
 
 /** Reads all logs after the writers have ended, and lets the ledger check them. */
 export function auditor(stage: Stage): Cast {

@@ -1,17 +1,17 @@
 /** What the clients of one topic share, in a run with `--mixed` or `--growth`. */
-import type { GrownTopic } from "../../../../src/base/topics/growth.js";
-import { QuireError, type Topic, type TopicSettings, text } from "../../../../src/client/index.js";
-import type { ConnectOptions } from "../../../../src/client/options/connect-options.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import { callUnary } from "../../../../src/wire/call.js";
-import type { Init } from "../../../../src/wire/messages/messages.js";
-import type { UnaryMethod } from "../../../../src/wire/method.js";
-import type { KeyLedger, Stored } from "../../checkers/ledger/key-ledger.js";
-import type { Place, Sent } from "../../checkers/ledger/sent.js";
-import { type Complain, violation } from "../../checkers/violation.js";
-import { outcomeOf } from "../history-recorder.js";
-import type { ClientLife, SocketLife } from "../sim-client.js";
-import type { Goal, Surroundings } from "../simulated-protocol.js";
+import type { GrownTopic } from "../../../../src/base/topics/growth.ts";
+import { QuireError, type Topic, type TopicSettings, text } from "../../../../src/client/index.ts";
+import type { ConnectOptions } from "../../../../src/client/options/connect-options.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import { callUnary } from "../../../../src/wire/call.ts";
+import type { Init } from "../../../../src/wire/messages/messages.ts";
+import type { UnaryMethod } from "../../../../src/wire/method.ts";
+import type { KeyLedger, Stored } from "../../checkers/ledger/key-ledger.ts";
+import type { Place, Sent } from "../../checkers/ledger/sent.ts";
+import { type Complain, violation } from "../../checkers/violation.ts";
+import { outcomeOf } from "../history-recorder.ts";
+import type { ClientLife, SocketLife } from "../sim-client.ts";
+import type { Goal, Surroundings } from "../simulated-protocol.ts";
 
 /** One topic with its clients and checks. */
 export interface TopicWorkload {

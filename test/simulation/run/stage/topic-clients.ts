@@ -1,13 +1,13 @@
-import type { GrownTopic } from "../../../../src/base/topics/growth.js";
-import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.js";
-import { KeyLedger } from "../../checkers/ledger/key-ledger.js";
-import { Violation } from "../../checkers/violation.js";
-import { slackMsOf } from "../plan.js";
-import { ignoreRefusal } from "../queues/sim-worker.js";
-import { type ClientLife, SimClient, type SimClientOptions, timingOptions } from "../sim-client.js";
-import type { Ending, Goal, ProtocolClients, Surroundings } from "../simulated-protocol.js";
-import type { Tally } from "../tally.js";
-import { aimFault } from "./aim-fault.js";
+import type { GrownTopic } from "../../../../src/base/topics/growth.ts";
+import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.ts";
+import { KeyLedger } from "../../checkers/ledger/key-ledger.ts";
+import { Violation } from "../../checkers/violation.ts";
+import { slackMsOf } from "../plan.ts";
+import { ignoreRefusal } from "../queues/sim-worker.ts";
+import { type ClientLife, SimClient, type SimClientOptions, timingOptions } from "../sim-client.ts";
+import type { Ending, Goal, ProtocolClients, Surroundings } from "../simulated-protocol.ts";
+import type { Tally } from "../tally.ts";
+import { aimFault } from "./aim-fault.ts";
 import {
   type Cast,
   type Life,
@@ -17,7 +17,7 @@ import {
   type Stage,
   type TopicWorkload,
   topicOf,
-} from "./stage.js";
+} from "./stage.ts";
 
 export interface PlayPlan {
   readonly workload: TopicWorkload;

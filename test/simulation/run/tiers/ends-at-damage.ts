@@ -1,4 +1,4 @@
-import { QuireError, type Table } from "../../../../src/client/index.js";
+import { QuireError, type Table } from "../../../../src/client/index.ts";
 
 /**
  * Returns whether a table has ended at a damaged object of the store, as the manual says. Its program then opens a new

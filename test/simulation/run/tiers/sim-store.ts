@@ -1,9 +1,9 @@
-import { QuireError } from "../../../../src/base/errors.js";
-import type { TierStore } from "../../../../src/core/broker/tiers/tiers-port.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
-import type { World } from "../../kernel/world.js";
-import type { RequestFault, TiersPlan } from "./tiers-plan.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import type { TierStore } from "../../../../src/core/broker/tiers/tiers-port.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { SimProcess } from "../../../../src/testing/kernel/sim-process.ts";
+import type { World } from "../../kernel/world.ts";
+import type { RequestFault, TiersPlan } from "./tiers-plan.ts";
 
 /** The time limit of a request, and the longest delay of a late effect and the longest outage. */
 const TIMEOUT_MS = 2_000;

@@ -1,16 +1,16 @@
 import { crc32 } from "node:zlib";
-import type { ReplicaSetId } from "../../../../src/base/ids.js";
-import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
-import { partitionFolder } from "../../../../src/core/broker/tiers/objects/object-names.js";
-import { DISPUTED } from "../../../../src/core/broker/tiers/owner/claims.js";
-import type { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
-import type { TopicInfo } from "../../../../src/core/cluster/view.js";
-import type { Replica } from "../../../../src/core/replica/replica-ports.js";
-import { StoredPartition } from "../../checkers/tiers/stored-partition.js";
-import { type Problem, Violation } from "../../checkers/violation.js";
-import type { World } from "../../kernel/world.js";
-import { SimStore } from "./sim-store.js";
-import { COLLECT_AFTER_MS, type TiersPlan } from "./tiers-plan.js";
+import type { ReplicaSetId } from "../../../../src/base/ids.ts";
+import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { partitionFolder } from "../../../../src/core/broker/tiers/objects/object-names.ts";
+import { DISPUTED } from "../../../../src/core/broker/tiers/owner/claims.ts";
+import type { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.ts";
+import type { TopicInfo } from "../../../../src/core/cluster/view.ts";
+import type { Replica } from "../../../../src/core/replica/replica-ports.ts";
+import { StoredPartition } from "../../checkers/tiers/stored-partition.ts";
+import { type Problem, Violation } from "../../checkers/violation.ts";
+import type { World } from "../../kernel/world.ts";
+import { SimStore } from "./sim-store.ts";
+import { COLLECT_AFTER_MS, type TiersPlan } from "./tiers-plan.ts";
 
 interface TierObserverOptions {
   readonly world: World;

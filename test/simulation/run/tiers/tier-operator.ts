@@ -1,7 +1,7 @@
-import { QuireError } from "../../../../src/client/index.js";
-import type { ClusterSimulation } from "../cluster-simulation.js";
-import { type ClientLife, SimClient } from "../sim-client.js";
-import type { TierObserver } from "./tier-observer.js";
+import { QuireError } from "../../../../src/client/index.ts";
+import type { ClusterSimulation } from "../cluster-simulation.ts";
+import { type ClientLife, SimClient } from "../sim-client.ts";
+import type { TierObserver } from "./tier-observer.ts";
 
 const NAME = "tiers";
 const RETRY_MS = 300;

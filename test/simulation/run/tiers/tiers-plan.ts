@@ -1,7 +1,7 @@
-import { KIB, MIB } from "../../../../src/base/limits.js";
-import type { tierLimits } from "../../../../src/core/broker/tiers/tiers-port.js";
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { Plan } from "../plan.js";
+import { KIB, MIB } from "../../../../src/base/limits.ts";
+import type { tierLimits } from "../../../../src/core/broker/tiers/tiers-port.ts";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { Plan } from "../plan.ts";
 
 /** What happens to one request. A `late` one fails, and takes effect afterwards. */
 export const REQUEST_FAULTS = ["slow", "refused", "unanswered", "late"] as const;

@@ -1,7 +1,7 @@
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
-import type { ClusterSimulation } from "../cluster-simulation.js";
-import type { ProtocolStep } from "./observed-partition.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { SimProcess } from "../../../../src/testing/kernel/sim-process.ts";
+import type { ClusterSimulation } from "../cluster-simulation.ts";
+import type { ProtocolStep } from "./observed-partition.ts";
 
 const STEPS: readonly ProtocolStep[] = [
   "batch",

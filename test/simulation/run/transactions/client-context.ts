@@ -1,6 +1,6 @@
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { TopicPlan } from "../plan.js";
-import type { TransactionRecorder } from "./transaction-recorder.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { TopicPlan } from "../plan.ts";
+import type { TransactionRecorder } from "./transaction-recorder.ts";
 
 /** What every client of a run with transactions needs. */
 export interface ClientContext {

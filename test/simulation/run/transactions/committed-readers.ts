@@ -1,11 +1,11 @@
-import { bytes, type Quire } from "../../../../src/client/index.js";
-import { recordsOf } from "../client-workload.js";
-import type { TopicPlan } from "../plan.js";
-import { ignoreRefusal } from "../queues/sim-worker.js";
-import type { ClientLife } from "../sim-client.js";
-import type { ClientContext } from "./client-context.js";
-import type { RawCalls } from "./raw-calls.js";
-import type { TransactionRecorder } from "./transaction-recorder.js";
+import { bytes, type Quire } from "../../../../src/client/index.ts";
+import { recordsOf } from "../client-workload.ts";
+import type { TopicPlan } from "../plan.ts";
+import { ignoreRefusal } from "../queues/sim-worker.ts";
+import type { ClientLife } from "../sim-client.ts";
+import type { ClientContext } from "./client-context.ts";
+import type { RawCalls } from "./raw-calls.ts";
+import type { TransactionRecorder } from "./transaction-recorder.ts";
 
 const SESSION_MS_MAX = 8_000;
 const FETCH_PAUSE_MS_MAX = 600;

@@ -1,23 +1,23 @@
 import { crc32 } from "node:zlib";
-import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import type { Frame } from "../../../../src/base/records/frame.js";
-import { transactionName } from "../../../../src/base/transaction-id.js";
-import { decodeSteps } from "../../../../src/core/broker/formats/steps-codec.js";
-import { GroupOffsetTable } from "../../../../src/core/broker/group-offsets/group-offset-table.js";
-import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
-import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.js";
-import { decodeSteps as decodeQueueSteps } from "../../../../src/core/broker/queues/state/queue-steps.js";
+import { EntryKind } from "../../../../src/base/records/entry-kind.ts";
+import type { Frame } from "../../../../src/base/records/frame.ts";
+import { transactionName } from "../../../../src/base/transaction-id.ts";
+import { decodeSteps } from "../../../../src/core/broker/formats/steps-codec.ts";
+import { GroupOffsetTable } from "../../../../src/core/broker/group-offsets/group-offset-table.ts";
+import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.ts";
+import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.ts";
+import { decodeSteps as decodeQueueSteps } from "../../../../src/core/broker/queues/state/queue-steps.ts";
 import {
   CoordinatorState,
   type CoordinatorStep,
-} from "../../../../src/core/broker/transactions/coordinator/coordinator-state.js";
-import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.js";
-import type { ParticipantStep } from "../../../../src/core/broker/transactions/participant/participant-steps.js";
-import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.js";
-import { RecordLedger } from "../../checkers/transactions/record-ledger.js";
-import { SameTransactionState } from "../../checkers/transactions/same-transaction-state.js";
-import type { Problem } from "../../checkers/violation.js";
-import { MEMBERS_GROUP, QUEUE_GROUP, RAW_GROUP } from "./transaction-plan.js";
+} from "../../../../src/core/broker/transactions/coordinator/coordinator-state.ts";
+import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.ts";
+import type { ParticipantStep } from "../../../../src/core/broker/transactions/participant/participant-steps.ts";
+import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.ts";
+import { RecordLedger } from "../../checkers/transactions/record-ledger.ts";
+import { SameTransactionState } from "../../checkers/transactions/same-transaction-state.ts";
+import type { Problem } from "../../checkers/violation.ts";
+import { MEMBERS_GROUP, QUEUE_GROUP, RAW_GROUP } from "./transaction-plan.ts";
 
 export type ProtocolStep = "batch" | ParticipantStep["kind"] | CoordinatorStep["kind"];
 

@@ -1,13 +1,13 @@
-import { QuireError } from "../../../../src/base/errors.js";
-import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
-import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
-import { callUnary } from "../../../../src/wire/call.js";
-import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.js";
-import type { Init } from "../../../../src/wire/messages/messages.js";
-import type { UnaryMethod } from "../../../../src/wire/method.js";
-import { fetchService } from "../../../../src/wire/services.js";
-import type { ClientContext } from "./client-context.js";
-import { wholeValue } from "./observed-partition.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import type { SimProcess } from "../../../../src/testing/kernel/sim-process.ts";
+import type { SimNetwork } from "../../../../src/testing/network/sim-network.ts";
+import { callUnary } from "../../../../src/wire/call.ts";
+import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.ts";
+import type { Init } from "../../../../src/wire/messages/messages.ts";
+import type { UnaryMethod } from "../../../../src/wire/method.ts";
+import { fetchService } from "../../../../src/wire/services.ts";
+import type { ClientContext } from "./client-context.ts";
+import { wholeValue } from "./observed-partition.ts";
 
 type Channel = ReturnType<ReturnType<SimNetwork["portsOf"]>["dial"]>;
 

@@ -1,17 +1,17 @@
-import { QuireError } from "../../../../src/base/errors.js";
-import type { TransactionId } from "../../../../src/base/transaction-id.js";
-import type { ProgressMessage } from "../../../../src/wire/generated/messages.js";
-import type { Init } from "../../../../src/wire/messages/messages.js";
-import { produceService, queueService, transactionService } from "../../../../src/wire/services.js";
-import { fromStatus } from "../../../../src/wire/status.js";
-import type { Instance } from "../../checkers/transactions/transaction-history.js";
-import { ignoreRefusal } from "../queues/sim-worker.js";
-import type { ClientLife } from "../sim-client.js";
-import type { ClientContext } from "./client-context.js";
-import type { RawCalls } from "./raw-calls.js";
-import { QUEUE_GROUP, RAW_GROUP, type RawClientPlan, SOURCE } from "./transaction-plan.js";
-import { type Begun, TRANSACTIONS_NAME, type Write } from "./transaction-recorder.js";
-import { beginEffect } from "./transactional-handlers.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import type { TransactionId } from "../../../../src/base/transaction-id.ts";
+import type { ProgressMessage } from "../../../../src/wire/generated/messages.ts";
+import type { Init } from "../../../../src/wire/messages/messages.ts";
+import { produceService, queueService, transactionService } from "../../../../src/wire/services.ts";
+import { fromStatus } from "../../../../src/wire/status.ts";
+import type { Instance } from "../../checkers/transactions/transaction-history.ts";
+import { ignoreRefusal } from "../queues/sim-worker.ts";
+import type { ClientLife } from "../sim-client.ts";
+import type { ClientContext } from "./client-context.ts";
+import type { RawCalls } from "./raw-calls.ts";
+import { QUEUE_GROUP, RAW_GROUP, type RawClientPlan, SOURCE } from "./transaction-plan.ts";
+import { type Begun, TRANSACTIONS_NAME, type Write } from "./transaction-recorder.ts";
+import { beginEffect } from "./transactional-handlers.ts";
 
 /** The content of one transaction of the cluster. */
 interface Work {

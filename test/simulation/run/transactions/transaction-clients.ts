@@ -1,17 +1,17 @@
-import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.js";
-import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
-import type { World } from "../../kernel/world.js";
-import { type ClientLife, SimClient, type SimClientOptions } from "../sim-client.js";
-import { type Ending, type Goal, obstacleOf, stillWorking, type Workload } from "../simulated-protocol.js";
-import type { ClientContext } from "./client-context.js";
-import { fetchAll, subscribe } from "./committed-readers.js";
-import { RawCalls } from "./raw-calls.js";
-import { RawClient } from "./raw-client.js";
-import type { TransactionObserver } from "./transaction-observer.js";
-import type { TransactionsPlan } from "./transaction-plan.js";
-import { TRANSACTIONS_NAME } from "./transaction-recorder.js";
-import { runConsumer, runWorker } from "./transactional-handlers.js";
-import { writeTransactions } from "./write-transactions.js";
+import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.ts";
+import type { SimNetwork } from "../../../../src/testing/network/sim-network.ts";
+import type { World } from "../../kernel/world.ts";
+import { type ClientLife, SimClient, type SimClientOptions } from "../sim-client.ts";
+import { type Ending, type Goal, obstacleOf, stillWorking, type Workload } from "../simulated-protocol.ts";
+import type { ClientContext } from "./client-context.ts";
+import { fetchAll, subscribe } from "./committed-readers.ts";
+import { RawCalls } from "./raw-calls.ts";
+import { RawClient } from "./raw-client.ts";
+import type { TransactionObserver } from "./transaction-observer.ts";
+import type { TransactionsPlan } from "./transaction-plan.ts";
+import { TRANSACTIONS_NAME } from "./transaction-recorder.ts";
+import { runConsumer, runWorker } from "./transactional-handlers.ts";
+import { writeTransactions } from "./write-transactions.ts";
 
 export interface TransactionClientsOptions {
   readonly world: World;

@@ -1,18 +1,18 @@
-import type { ReplicaSetId } from "../../../../src/base/ids.js";
-import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
-import type { Proposal } from "../../../../src/core/replica/replica-ports.js";
-import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
-import { checkTransactions } from "../../checkers/transactions/check-transactions.js";
-import type { GroupProgress } from "../../checkers/transactions/transaction-history.js";
-import { Violation } from "../../checkers/violation.js";
-import type { World } from "../../kernel/world.js";
-import type { HistoryRecorder } from "../history-recorder.js";
-import type { PartitionNames } from "../partition-names.js";
-import type { Tally } from "../tally.js";
-import { ObservedPartition, type PartitionEvents, type ProtocolStep } from "./observed-partition.js";
-import { MEMBERS_GROUP, QUEUE_GROUP, RAW_GROUP, SOURCE, type TransactionsPlan } from "./transaction-plan.js";
-import { TransactionRecorder } from "./transaction-recorder.js";
+import type { ReplicaSetId } from "../../../../src/base/ids.ts";
+import { EntryKind } from "../../../../src/base/records/entry-kind.ts";
+import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.ts";
+import type { Proposal } from "../../../../src/core/replica/replica-ports.ts";
+import type { SimProcess } from "../../../../src/testing/kernel/sim-process.ts";
+import { checkTransactions } from "../../checkers/transactions/check-transactions.ts";
+import type { GroupProgress } from "../../checkers/transactions/transaction-history.ts";
+import { Violation } from "../../checkers/violation.ts";
+import type { World } from "../../kernel/world.ts";
+import type { HistoryRecorder } from "../history-recorder.ts";
+import type { PartitionNames } from "../partition-names.ts";
+import type { Tally } from "../tally.ts";
+import { ObservedPartition, type PartitionEvents, type ProtocolStep } from "./observed-partition.ts";
+import { MEMBERS_GROUP, QUEUE_GROUP, RAW_GROUP, SOURCE, type TransactionsPlan } from "./transaction-plan.ts";
+import { TransactionRecorder } from "./transaction-recorder.ts";
 
 export interface TransactionObserverOptions {
   readonly world: World;

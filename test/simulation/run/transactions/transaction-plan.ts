@@ -1,5 +1,5 @@
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { Plan, TopicPlan } from "../plan.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { Plan, TopicPlan } from "../plan.ts";
 
 /** Transactions and plain producers write to this topic, and all groups read it. */
 export const SOURCE = "source";

@@ -1,8 +1,8 @@
-import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { CommittedRead, Instance, ProgramTransaction } from "../../checkers/transactions/transaction-history.js";
-import type { World } from "../../kernel/world.js";
-import { digestOf, type HistoryRecorder } from "../history-recorder.js";
-import type { TopicPlan } from "../plan.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
+import type { CommittedRead, Instance, ProgramTransaction } from "../../checkers/transactions/transaction-history.ts";
+import type { World } from "../../kernel/world.ts";
+import { digestOf, type HistoryRecorder } from "../history-recorder.ts";
+import type { TopicPlan } from "../plan.ts";
 
 export interface Write {
   readonly topic: string;

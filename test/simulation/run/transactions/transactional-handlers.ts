@@ -7,14 +7,14 @@ import {
   QuireError,
   type ReceivedRecord,
   type Transaction,
-} from "../../../../src/client/index.js";
-import { injectedError } from "../injected-error.js";
-import { ignoreRefusal } from "../queues/sim-worker.js";
-import type { ClientLife } from "../sim-client.js";
-import type { ClientContext } from "./client-context.js";
-import { wholeValue } from "./observed-partition.js";
-import { EFFECTS, type HandlerPlan, MEMBERS_GROUP, QUEUE_GROUP, SOURCE } from "./transaction-plan.js";
-import type { Begun } from "./transaction-recorder.js";
+} from "../../../../src/client/index.ts";
+import { injectedError } from "../injected-error.ts";
+import { ignoreRefusal } from "../queues/sim-worker.ts";
+import type { ClientLife } from "../sim-client.ts";
+import type { ClientContext } from "./client-context.ts";
+import { wholeValue } from "./observed-partition.ts";
+import { EFFECTS, type HandlerPlan, MEMBERS_GROUP, QUEUE_GROUP, SOURCE } from "./transaction-plan.ts";
+import type { Begun } from "./transaction-recorder.ts";
 
 interface Running {
   readonly done: Promise<unknown>;

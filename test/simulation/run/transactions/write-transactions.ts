@@ -1,7 +1,7 @@
-import { bytes, QuireError } from "../../../../src/client/index.js";
-import type { ClientLife } from "../sim-client.js";
-import type { ClientContext } from "./client-context.js";
-import type { WriterPlan } from "./transaction-plan.js";
+import { bytes, QuireError } from "../../../../src/client/index.ts";
+import type { ClientLife } from "../sim-client.ts";
+import type { ClientContext } from "./client-context.ts";
+import type { WriterPlan } from "./transaction-plan.ts";
 
 class ProgramFault extends Error {}
 

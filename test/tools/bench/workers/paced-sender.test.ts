@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import type { SendAllOptions, SendAllResult, Topic } from "../../../../src/client/index.js";
-import { PacedSender } from "../../../../src/tools/bench/workers/paced-sender.js";
-import { RecordValues, stampOf } from "../../../../src/tools/bench/workers/record-values.js";
-import { SendSchedule } from "../../../../src/tools/bench/workers/send-schedule.js";
-import { WorkerCounters } from "../../../../src/tools/bench/workers/worker-counters.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import type { SendAllOptions, SendAllResult, Topic } from "../../../../src/client/index.ts";
+import { PacedSender } from "../../../../src/tools/bench/workers/paced-sender.ts";
+import { RecordValues, stampOf } from "../../../../src/tools/bench/workers/record-values.ts";
+import { SendSchedule } from "../../../../src/tools/bench/workers/send-schedule.ts";
+import { WorkerCounters } from "../../../../src/tools/bench/workers/worker-counters.ts";
 
 type SendAll = (values: Iterable<Uint8Array>, options: SendAllOptions<Uint8Array>) => Promise<SendAllResult>;
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../src/base/errors.js";
-import { JSON_BYTES_MIN, jsonEvents } from "../../../../src/tools/bench/workers/json-events.js";
-import { jsonPool, RecordValues, STAMP_BYTES, stampOf } from "../../../../src/tools/bench/workers/record-values.js";
-import { SendSchedule } from "../../../../src/tools/bench/workers/send-schedule.js";
-import { WorkerCounters } from "../../../../src/tools/bench/workers/worker-counters.js";
-import * as fc from "../../../support/fast-check.js";
+import { QuireError } from "../../../../src/base/errors.ts";
+import { JSON_BYTES_MIN, jsonEvents } from "../../../../src/tools/bench/workers/json-events.ts";
+import { jsonPool, RecordValues, STAMP_BYTES, stampOf } from "../../../../src/tools/bench/workers/record-values.ts";
+import { SendSchedule } from "../../../../src/tools/bench/workers/send-schedule.ts";
+import { WorkerCounters } from "../../../../src/tools/bench/workers/worker-counters.ts";
+import * as fc from "../../../support/fast-check.ts";
 
 test("after a stall, every record of a fixed rate is due once, at its original time", async () => {
   const schedule = new SendSchedule(100, 500);

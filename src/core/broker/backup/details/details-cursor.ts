@@ -2,8 +2,8 @@
  * What the reader of job details has already. Format: a list of numbers (`bytes.ts`), first `FIELDS`, then three for
  * each group.
  */
-import { QuireError } from "../../../../base/errors.js";
-import { ByteReader, ByteWriter } from "../../formats/bytes.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { ByteReader, ByteWriter } from "../../formats/bytes.ts";
 
 /**
  * `part` is 0 between two passes, 1 in the flows, and 2 plus its position in a group. `stamp` is that of the flows when

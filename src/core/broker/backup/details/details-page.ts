@@ -4,16 +4,16 @@
  * moved jobs, each as offset and due time. In version 2, each group ends with its `Postponements`. Only pages that have
  * any use this version.
  */
-import { QuireError } from "../../../../base/errors.js";
-import { backupLimits, KIB, queueLimits } from "../../../../base/limits.js";
-import { checkCopiedLink } from "../../../../base/queues/flow-link.js";
-import { resultLimits } from "../../../../base/queues/job-results.js";
-import { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { checkVersion } from "../../formats/job-index.js";
-import { type CopiedFlowJob, decodeFlowJobs, encodeFlowJobs } from "../../queues/flows/flow-copy.js";
-import { BLOCKED_MS, type JobEnd } from "../../queues/flows/flow-job.js";
-import { FinishedPage } from "../../queues/results/finished-page.js";
-import { areValidPostponements, type Postponements, readPostponements, writePostponements } from "./postponements.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { backupLimits, KIB, queueLimits } from "../../../../base/limits.ts";
+import { checkCopiedLink } from "../../../../base/queues/flow-link.ts";
+import { resultLimits } from "../../../../base/queues/job-results.ts";
+import { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { checkVersion } from "../../formats/job-index.ts";
+import { type CopiedFlowJob, decodeFlowJobs, encodeFlowJobs } from "../../queues/flows/flow-copy.ts";
+import { BLOCKED_MS, type JobEnd } from "../../queues/flows/flow-job.ts";
+import { FinishedPage } from "../../queues/results/finished-page.ts";
+import { areValidPostponements, type Postponements, readPostponements, writePostponements } from "./postponements.ts";
 
 export type MovedJob = readonly [offset: number, dueMs: number];
 

@@ -1,15 +1,15 @@
-import { KIB } from "../../../../base/limits.js";
-import { linkedTopics } from "../../../../base/queues/flow-link.js";
-import { type CopiedFlowJob, exportFlowJobs } from "../../queues/flows/flow-copy.js";
-import type { LedQueuePartition } from "../../queues/leader/led-partition.js";
-import { FinishedPage } from "../../queues/results/finished-page.js";
-import type { GroupState } from "../../queues/state/group-state.js";
-import { readableOffset } from "../../readable-range.js";
-import type { DetailsRead, ExportedDetails } from "../backup-port.js";
-import { type DetailsCursor, decodeCursor, encodeCursor, Part } from "./details-cursor.js";
-import { encodeDetails, type GroupDetails } from "./details-page.js";
-import { type ChangePage, MovedJobs, movedTimes } from "./moved-jobs.js";
-import { countPostponements, postponementsOf } from "./postponements.js";
+import { KIB } from "../../../../base/limits.ts";
+import { linkedTopics } from "../../../../base/queues/flow-link.ts";
+import { type CopiedFlowJob, exportFlowJobs } from "../../queues/flows/flow-copy.ts";
+import type { LedQueuePartition } from "../../queues/leader/led-partition.ts";
+import { FinishedPage } from "../../queues/results/finished-page.ts";
+import type { GroupState } from "../../queues/state/group-state.ts";
+import { readableOffset } from "../../readable-range.ts";
+import type { DetailsRead, ExportedDetails } from "../backup-port.ts";
+import { type DetailsCursor, decodeCursor, encodeCursor, Part } from "./details-cursor.ts";
+import { encodeDetails, type GroupDetails } from "./details-page.ts";
+import { type ChangePage, MovedJobs, movedTimes } from "./moved-jobs.ts";
+import { countPostponements, postponementsOf } from "./postponements.ts";
 
 /** With one further link and result, a page stays below `backupLimits.detailsBytes`. */
 const PAGE_BYTES = 256 * KIB;

@@ -1,12 +1,12 @@
 /** Finds the jobs of a group that are due at another time than their records say. */
-import { backupLimits } from "../../../../base/limits.js";
-import { BLOCKED_MS } from "../../queues/flows/flow-job.js";
-import type { GroupState } from "../../queues/state/group-state.js";
-import { type MarkPage, type Marks, readPage } from "../../queues/state/marks.js";
-import type { CopiedAttempts } from "../../queues/state/queue-steps.js";
-import { isMoved } from "../../queues/state/tried-jobs.js";
-import type { MovedJob } from "./details-page.js";
-import { isSameHistory, type Postponements, type TenantPause } from "./postponements.js";
+import { backupLimits } from "../../../../base/limits.ts";
+import { BLOCKED_MS } from "../../queues/flows/flow-job.ts";
+import type { GroupState } from "../../queues/state/group-state.ts";
+import { type MarkPage, type Marks, readPage } from "../../queues/state/marks.ts";
+import type { CopiedAttempts } from "../../queues/state/queue-steps.ts";
+import { isMoved } from "../../queues/state/tried-jobs.ts";
+import type { MovedJob } from "./details-page.ts";
+import { isSameHistory, type Postponements, type TenantPause } from "./postponements.ts";
 
 /**
  * Returns the due times by offset. A job that has begun before the time of its mark was promoted, and gets the time 0.

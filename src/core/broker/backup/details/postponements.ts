@@ -4,12 +4,12 @@
  * Postponements have pages of their own, so that a reader can leave them out for a target below feature level 10. They
  * have no error texts, which would multiply their size.
  */
-import { backupLimits } from "../../../../base/limits.js";
-import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { BLOCKED_MS } from "../../queues/flows/flow-job.js";
-import type { GroupState } from "../../queues/state/group-state.js";
-import type { CopiedAttempts } from "../../queues/state/queue-steps.js";
-import { isMoved, type TriedJob, UNTRIED } from "../../queues/state/tried-jobs.js";
+import { backupLimits } from "../../../../base/limits.ts";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { BLOCKED_MS } from "../../queues/flows/flow-job.ts";
+import type { GroupState } from "../../queues/state/group-state.ts";
+import type { CopiedAttempts } from "../../queues/state/queue-steps.ts";
+import { isMoved, type TriedJob, UNTRIED } from "../../queues/state/tried-jobs.ts";
 
 export type TenantPause = readonly [tenant: number, untilMs: number];
 

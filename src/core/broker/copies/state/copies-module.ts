@@ -1,6 +1,6 @@
-import { EntryKind } from "../../../../base/records/entry-kind.js";
-import type { PartitionModule } from "../../partition/partition-module.js";
-import { CopyState, isCopied } from "./copy-state.js";
+import { EntryKind } from "../../../../base/records/entry-kind.ts";
+import type { PartitionModule } from "../../partition/partition-module.ts";
+import { CopyState, isCopied } from "./copy-state.ts";
 
 /** Partitions that are copies of others. */
 export const copiesModule: PartitionModule = {

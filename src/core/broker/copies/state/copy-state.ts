@@ -1,10 +1,10 @@
-import { copyLimits } from "../../../../base/records/copied-batch.js";
-import { EntryKind } from "../../../../base/records/entry-kind.js";
-import { endOffsetOf, type Frame, isHiddenBatch } from "../../../../base/records/frame.js";
-import { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import type { ModuleState, ModuleStates } from "../../partition/partition-module.js";
-import { QueueState } from "../../queues/state/queue-state.js";
-import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
+import { copyLimits } from "../../../../base/records/copied-batch.ts";
+import { EntryKind } from "../../../../base/records/entry-kind.ts";
+import { endOffsetOf, type Frame, isHiddenBatch } from "../../../../base/records/frame.ts";
+import { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import type { ModuleState, ModuleStates } from "../../partition/partition-module.ts";
+import { QueueState } from "../../queues/state/queue-state.ts";
+import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.ts";
 
 /** The producer epoch that marks a copied batch. No producer can send it. */
 export const COPIED_EPOCH = -1;

@@ -1,6 +1,6 @@
-import type { Replica } from "../../../replica/replica-ports.js";
-import { findState } from "../../partition/partition-state.js";
-import { CopyState } from "./copy-state.js";
+import type { Replica } from "../../../replica/replica-ports.ts";
+import { findState } from "../../partition/partition-state.ts";
+import { CopyState } from "./copy-state.ts";
 
 /** Whether a partition is the copy of another, and no producer has written to it. */
 export function isUntouchedCopy(replica: Replica): boolean {

@@ -1,4 +1,4 @@
-import { EMPTY, type JobSlots } from "./job-slots.js";
+import { EMPTY, type JobSlots } from "./job-slots.ts";
 
 /** No job is sorted while at most this many wait. */
 const SHORT_JOBS_MAX = 256;

@@ -1,13 +1,13 @@
-import { QuireError, toQuireError } from "../../../../base/errors.js";
-import { KIB, queueLimits } from "../../../../base/limits.js";
-import type { Timer } from "../../../../base/ports.js";
-import { deadLetterHeaders } from "../../../../base/queues/dead-letter-headers.js";
-import { OffsetSet } from "../../formats/offset-set.js";
-import type { DecodedRecord } from "../../formats/record-codec.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { GroupState } from "../state/group-state.js";
-import type { DispatcherGroup } from "./dispatcher-group.js";
-import type { Excerpts } from "./excerpts.js";
+import { QuireError, toQuireError } from "../../../../base/errors.ts";
+import { KIB, queueLimits } from "../../../../base/limits.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import { deadLetterHeaders } from "../../../../base/queues/dead-letter-headers.ts";
+import { OffsetSet } from "../../formats/offset-set.ts";
+import type { DecodedRecord } from "../../formats/record-codec.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { GroupState } from "../state/group-state.ts";
+import type { DispatcherGroup } from "./dispatcher-group.ts";
+import type { Excerpts } from "./excerpts.ts";
 
 /** The approximate maximum size of one write. It is halved while the topic refuses it as too large. */
 const WRITE_BYTES = 256 * KIB;

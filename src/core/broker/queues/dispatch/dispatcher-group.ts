@@ -1,7 +1,7 @@
-import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
-import type { JobWatcher, Taker } from "../queues-port.js";
-import type { Renewals } from "./lease-watch.js";
-import type { RetryPolicy } from "./retry-rules.js";
+import type { QueueGroupInfo } from "../../../cluster/queue-info.ts";
+import type { JobWatcher, Taker } from "../queues-port.ts";
+import type { Renewals } from "./lease-watch.ts";
+import type { RetryPolicy } from "./retry-rules.ts";
 
 /** A queue group across the partitions that this broker leads, as the dispatcher of one partition sees it. */
 export interface DispatcherGroup {

@@ -1,5 +1,5 @@
-import type { IdEffects } from "../state/id-effects.js";
-import type { JobWaitlists } from "./job-waitlists.js";
+import type { IdEffects } from "../state/id-effects.ts";
+import type { JobWaitlists } from "./job-waitlists.ts";
 
 /**
  * Holds back the jobs that an open transaction replaces. Its commit returns before the marker arrives, and after a

@@ -1,9 +1,9 @@
-import { MIB } from "../../../../base/limits.js";
-import type { JobBatch } from "../leader/job-batch.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { GroupState } from "../state/group-state.js";
-import { type Excerpts, isExcerptable } from "./excerpts.js";
-import type { JobWaitlists } from "./job-waitlists.js";
+import { MIB } from "../../../../base/limits.ts";
+import type { JobBatch } from "../leader/job-batch.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { GroupState } from "../state/group-state.ts";
+import { type Excerpts, isExcerptable } from "./excerpts.ts";
+import type { JobWaitlists } from "./job-waitlists.ts";
 
 const LEAD_MS = 5_000;
 /** If more jobs are due within `LEAD_MS`, or ready already, they wait for workers rather than for reads. */

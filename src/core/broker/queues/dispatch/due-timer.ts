@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../../../../base/ports.js";
+import type { Clock, Timer } from "../../../../base/ports.ts";
 
 /** The timer is set for at most this time, because cluster time may be corrected. */
 const TIMER_MS_MAX = 1_000;

@@ -1,7 +1,7 @@
-import { ownBuffer } from "../../../../base/own-buffer.js";
-import { firstPosition } from "../../formats/first-position.js";
-import type { IndexedJob } from "../../formats/job-index.js";
-import type { JobBatch, JobRecords } from "../leader/job-batch.js";
+import { ownBuffer } from "../../../../base/own-buffer.ts";
+import { firstPosition } from "../../formats/first-position.ts";
+import type { IndexedJob } from "../../formats/job-index.ts";
+import type { JobBatch, JobRecords } from "../leader/job-batch.ts";
 
 const RECORD_BYTES = 24;
 const TENANT_BYTES = 8;

@@ -1,11 +1,11 @@
-import { KIB } from "../../../../base/limits.js";
-import { BatchList } from "../leader/batch-list.js";
-import type { JobBatch, JobRecords } from "../leader/job-batch.js";
-import type { QueueServices } from "../queue-services.js";
-import type { GroupState } from "../state/group-state.js";
-import { Excerpt } from "./excerpt.js";
-import type { JobWaitlists } from "./job-waitlists.js";
-import { upcomingJobs } from "./upcoming-jobs.js";
+import { KIB } from "../../../../base/limits.ts";
+import { BatchList } from "../leader/batch-list.ts";
+import type { JobBatch, JobRecords } from "../leader/job-batch.ts";
+import type { QueueServices } from "../queue-services.ts";
+import type { GroupState } from "../state/group-state.ts";
+import { Excerpt } from "./excerpt.ts";
+import type { JobWaitlists } from "./job-waitlists.ts";
+import { upcomingJobs } from "./upcoming-jobs.ts";
 
 const BYTES_MAX = 128 * KIB;
 /** An excerpt is chosen among at most this many offsets, which takes a few milliseconds. */

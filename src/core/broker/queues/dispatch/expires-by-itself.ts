@@ -1,8 +1,8 @@
-import { RESTORE_ORIGIN_PREFIX } from "../../../../base/records/copied-batch.js";
-import type { Replica } from "../../../replica/replica-ports.js";
-import { CopyState } from "../../copies/state/copy-state.js";
-import { isUntouchedCopy } from "../../copies/state/is-untouched-copy.js";
-import { findState } from "../../partition/partition-state.js";
+import { RESTORE_ORIGIN_PREFIX } from "../../../../base/records/copied-batch.ts";
+import type { Replica } from "../../../replica/replica-ports.ts";
+import { CopyState } from "../../copies/state/copy-state.ts";
+import { isUntouchedCopy } from "../../copies/state/is-untouched-copy.ts";
+import { findState } from "../../partition/partition-state.ts";
 
 /**
  * Whether the jobs of a group expire although no worker asks for them. In a copy, their dead letters could collide with

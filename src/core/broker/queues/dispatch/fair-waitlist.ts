@@ -1,6 +1,6 @@
-import { Fifo } from "../../../../base/algorithms/fifo.js";
-import { Arrivals } from "./arrivals.js";
-import { EMPTY, type JobSlots, type SlotList } from "./job-slots.js";
+import { Fifo } from "../../../../base/algorithms/fifo.ts";
+import { Arrivals } from "./arrivals.ts";
+import { EMPTY, type JobSlots, type SlotList } from "./job-slots.ts";
 
 const WINDOW = 256;
 const COUNTERS = 1_024;

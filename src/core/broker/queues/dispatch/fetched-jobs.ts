@@ -1,8 +1,8 @@
-import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { Settlement } from "../queues-port.js";
-import type { GroupState } from "../state/group-state.js";
-import type { DispatcherGroup } from "./dispatcher-group.js";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { Settlement } from "../queues-port.ts";
+import type { GroupState } from "../state/group-state.ts";
+import type { DispatcherGroup } from "./dispatcher-group.ts";
 
 /**
  * A worker whose event loop is blocked, that is older than release 0.4.0, or whose protocol has no such request, does

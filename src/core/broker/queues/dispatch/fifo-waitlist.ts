@@ -1,5 +1,5 @@
-import { TimeHeap } from "../../../../base/algorithms/time-heap.js";
-import { EMPTY, type JobSlots } from "./job-slots.js";
+import { TimeHeap } from "../../../../base/algorithms/time-heap.ts";
+import { EMPTY, type JobSlots } from "./job-slots.ts";
 
 /**
  * The due jobs of one priority under a policy with the waitlists "fifo". They leave in the order of their offsets, so a

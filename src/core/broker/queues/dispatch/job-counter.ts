@@ -1,13 +1,13 @@
-import { queueLimits } from "../../../../base/limits.js";
-import { priorityIn } from "../../../../base/queues/fine-priority.js";
-import { storedTimeOf } from "../../tiers/state/stored-time.js";
-import { blockedOffsets } from "../flows/flow-lookup.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { QueueReport } from "../queues-port.js";
-import type { GroupState } from "../state/group-state.js";
-import { type MarkPage, readPage } from "../state/marks.js";
-import { isOnlyRescheduled, type TriedJob } from "../state/tried-jobs.js";
-import type { JobFilter } from "./job-filter.js";
+import { queueLimits } from "../../../../base/limits.ts";
+import { priorityIn } from "../../../../base/queues/fine-priority.ts";
+import { storedTimeOf } from "../../tiers/state/stored-time.ts";
+import { blockedOffsets } from "../flows/flow-lookup.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { QueueReport } from "../queues-port.ts";
+import type { GroupState } from "../state/group-state.ts";
+import { type MarkPage, readPage } from "../state/marks.ts";
+import { isOnlyRescheduled, type TriedJob } from "../state/tried-jobs.ts";
+import type { JobFilter } from "./job-filter.ts";
 
 export type JobCounts = Omit<QueueReport, "group" | "partitions" | "workers" | "fullPartitions">;
 

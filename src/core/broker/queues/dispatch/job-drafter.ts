@@ -1,12 +1,12 @@
-import type { FlowState } from "../flows/flow-state.js";
-import type { Dispatcher } from "./dispatcher.js";
-import type { JobLoader } from "./job-loader.js";
-import type { JobWaitlists } from "./job-waitlists.js";
-import type { KeyReader } from "./key-reader.js";
-import type { LeaseDraft } from "./lease-draft.js";
-import { addTried } from "./restore-waitlists.js";
-import { isSuspect } from "./retry-rules.js";
-import type { UnfitJobs } from "./unfit-jobs.js";
+import type { FlowState } from "../flows/flow-state.ts";
+import type { Dispatcher } from "./dispatcher.ts";
+import type { JobLoader } from "./job-loader.ts";
+import type { JobWaitlists } from "./job-waitlists.ts";
+import type { KeyReader } from "./key-reader.ts";
+import type { LeaseDraft } from "./lease-draft.ts";
+import { addTried } from "./restore-waitlists.ts";
+import { isSuspect } from "./retry-rules.ts";
+import type { UnfitJobs } from "./unfit-jobs.ts";
 
 /**
  * `unread` and `alone` jobs must be put back: they need their record, or a lease of their own. A `parked` job waits for

@@ -1,9 +1,9 @@
-import { Fifo } from "../../../../base/algorithms/fifo.js";
-import { abortedOffsets, readableOffset } from "../../readable-range.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { JobEvent, JobEventKind, JobWatcher } from "../queues-port.js";
-import type { Excerpts } from "./excerpts.js";
-import type { JobFilter } from "./job-filter.js";
+import { Fifo } from "../../../../base/algorithms/fifo.ts";
+import { abortedOffsets, readableOffset } from "../../readable-range.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { JobEvent, JobEventKind, JobWatcher } from "../queues-port.ts";
+import type { Excerpts } from "./excerpts.ts";
+import type { JobFilter } from "./job-filter.ts";
 
 /**
  * The maximum number of events that wait for a read from disk, and of the appended records for which events are made at

@@ -1,16 +1,16 @@
-import { QuireError } from "../../../../base/errors.js";
-import { compileFilter, type RecordMatcher } from "../../../../base/filters/compile-filter.js";
-import { filterLimits } from "../../../../base/limits.js";
-import { firstPosition } from "../../formats/first-position.js";
-import { OffsetSet } from "../../formats/offset-set.js";
-import { offeredOffset } from "../ids/offered-offset.js";
-import { type JobBatch, withRecord } from "../leader/job-batch.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import { forEachRange } from "../state/for-each-run.js";
-import type { GroupState } from "../state/group-state.js";
-import type { DispatcherGroup } from "./dispatcher-group.js";
-import { expiresByItself } from "./expires-by-itself.js";
-import type { JobLoader } from "./job-loader.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { compileFilter, type RecordMatcher } from "../../../../base/filters/compile-filter.ts";
+import { filterLimits } from "../../../../base/limits.ts";
+import { firstPosition } from "../../formats/first-position.ts";
+import { OffsetSet } from "../../formats/offset-set.ts";
+import { offeredOffset } from "../ids/offered-offset.ts";
+import { type JobBatch, withRecord } from "../leader/job-batch.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import { forEachRange } from "../state/for-each-run.ts";
+import type { GroupState } from "../state/group-state.ts";
+import type { DispatcherGroup } from "./dispatcher-group.ts";
+import { expiresByItself } from "./expires-by-itself.ts";
+import type { JobLoader } from "./job-loader.ts";
 
 /**
  * The number of records in a slice, which takes a few milliseconds. The groups and partitions of a broker take turns

@@ -1,14 +1,14 @@
-import { finePriorityOf } from "../../../../base/queues/fine-priority.js";
-import { firstPosition } from "../../formats/first-position.js";
-import { BLOCKED_MS } from "../flows/flow-job.js";
-import { type JobBatch, withRecord } from "../leader/job-batch.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { GroupState } from "../state/group-state.js";
-import { appendTo, type Mark, type MarkPage } from "../state/marks.js";
-import { hashOfTenant } from "../tenants/tenant-id.js";
-import type { JobFilter } from "./job-filter.js";
-import type { JobWaitlists } from "./job-waitlists.js";
-import type { KeyReader } from "./key-reader.js";
+import { finePriorityOf } from "../../../../base/queues/fine-priority.ts";
+import { firstPosition } from "../../formats/first-position.ts";
+import { BLOCKED_MS } from "../flows/flow-job.ts";
+import { type JobBatch, withRecord } from "../leader/job-batch.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { GroupState } from "../state/group-state.ts";
+import { appendTo, type Mark, type MarkPage } from "../state/marks.ts";
+import { hashOfTenant } from "../tenants/tenant-id.ts";
+import type { JobFilter } from "./job-filter.ts";
+import type { JobWaitlists } from "./job-waitlists.ts";
+import type { KeyReader } from "./key-reader.ts";
 
 /** The number of jobs that one call to `advance` examines, which takes a few milliseconds. */
 const JOBS_PER_SLICE = 8_192;

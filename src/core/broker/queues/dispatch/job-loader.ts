@@ -1,11 +1,11 @@
-import { toQuireError } from "../../../../base/errors.js";
-import { type JobBatch, type JobRecords, withRecord } from "../leader/job-batch.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { GroupState } from "../state/group-state.js";
-import { DueReader } from "./due-reader.js";
-import { Excerpts } from "./excerpts.js";
-import type { JobWaitlists } from "./job-waitlists.js";
-import { StoreOutage } from "./store-outage.js";
+import { toQuireError } from "../../../../base/errors.ts";
+import { type JobBatch, type JobRecords, withRecord } from "../leader/job-batch.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { GroupState } from "../state/group-state.ts";
+import { DueReader } from "./due-reader.ts";
+import { Excerpts } from "./excerpts.ts";
+import type { JobWaitlists } from "./job-waitlists.ts";
+import { StoreOutage } from "./store-outage.ts";
 
 const READ_RETRY_MS = 500;
 

@@ -1,4 +1,4 @@
-import { NO_FLOAT64S, NO_INT32S, NO_UINT8S, NO_UINT16S } from "../../../../base/empty-arrays.js";
+import { NO_FLOAT64S, NO_INT32S, NO_UINT8S, NO_UINT16S } from "../../../../base/empty-arrays.ts";
 
 /** A list of slots, as the number of its last slot. The last slot links to the first, so one number is enough. */
 export type SlotList = number;

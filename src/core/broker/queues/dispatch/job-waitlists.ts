@@ -1,11 +1,11 @@
-import { TimeHeap } from "../../../../base/algorithms/time-heap.js";
-import { demotionIn, type FinePriority, priorityIn } from "../../../../base/queues/fine-priority.js";
-import type { PrioritySet } from "../../../../base/queues/priority-share.js";
-import type { TriedJob } from "../state/tried-jobs.js";
-import { FairWaitlist, RecentTenants } from "./fair-waitlist.js";
-import { FifoWaitlist } from "./fifo-waitlist.js";
-import { EMPTY, JobSlots } from "./job-slots.js";
-import { KeyOrder, UNKNOWN } from "./key-order.js";
+import { TimeHeap } from "../../../../base/algorithms/time-heap.ts";
+import { demotionIn, type FinePriority, priorityIn } from "../../../../base/queues/fine-priority.ts";
+import type { PrioritySet } from "../../../../base/queues/priority-share.ts";
+import type { TriedJob } from "../state/tried-jobs.ts";
+import { FairWaitlist, RecentTenants } from "./fair-waitlist.ts";
+import { FifoWaitlist } from "./fifo-waitlist.ts";
+import { EMPTY, JobSlots } from "./job-slots.ts";
+import { KeyOrder, UNKNOWN } from "./key-order.ts";
 
 /**
  * The look-ahead: the leader reads no further records while it has this many jobs, or this many keys of an ordered

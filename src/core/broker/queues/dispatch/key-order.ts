@@ -1,7 +1,7 @@
-import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import { NO_FLOAT64S } from "../../../../base/empty-arrays.js";
-import { OffsetSet } from "../../formats/offset-set.js";
-import { EMPTY, filled, type JobSlots, type SlotList } from "./job-slots.js";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.ts";
+import { NO_FLOAT64S } from "../../../../base/empty-arrays.ts";
+import { OffsetSet } from "../../formats/offset-set.ts";
+import { EMPTY, filled, type JobSlots, type SlotList } from "./job-slots.ts";
 
 /** In place of a fingerprint: the job's key may be any key with its hash. */
 export const UNKNOWN = 0;

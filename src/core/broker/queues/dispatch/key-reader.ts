@@ -1,13 +1,13 @@
-import { features, supports } from "../../../../base/feature-level.js";
-import { HASH_WORDS, KeyHash, newKeySecret } from "../../compaction/key-hash.js";
-import { readableOffset } from "../../readable-range.js";
-import { type JobBatch, type JobRecords, withRecord } from "../leader/job-batch.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { GroupState } from "../state/group-state.js";
-import type { JobLoader } from "./job-loader.js";
-import type { JobWaitlists } from "./job-waitlists.js";
-import { type KeyOrder, UNKNOWN } from "./key-order.js";
-import type { UnfitJobs } from "./unfit-jobs.js";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { HASH_WORDS, KeyHash, newKeySecret } from "../../compaction/key-hash.ts";
+import { readableOffset } from "../../readable-range.ts";
+import { type JobBatch, type JobRecords, withRecord } from "../leader/job-batch.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { GroupState } from "../state/group-state.ts";
+import type { JobLoader } from "./job-loader.ts";
+import type { JobWaitlists } from "./job-waitlists.ts";
+import { type KeyOrder, UNKNOWN } from "./key-order.ts";
+import type { UnfitJobs } from "./unfit-jobs.ts";
 
 /** The number of fingerprints that one call to `advance` makes, which takes a few milliseconds. */
 const JOBS_PER_SLICE = 4_096;

@@ -1,9 +1,9 @@
-import { KIB, queueLimits } from "../../../../base/limits.js";
-import { priorityIn } from "../../../../base/queues/fine-priority.js";
-import type { JobRecords } from "../leader/job-batch.js";
-import type { LeaseDelivery } from "../queues-port.js";
-import type { LeasedJobs } from "../state/lease.js";
-import { type OwnRetries, withOwnRetries } from "../state/own-retries.js";
+import { KIB, queueLimits } from "../../../../base/limits.ts";
+import { priorityIn } from "../../../../base/queues/fine-priority.ts";
+import type { JobRecords } from "../leader/job-batch.ts";
+import type { LeaseDelivery } from "../queues-port.ts";
+import type { LeasedJobs } from "../state/lease.ts";
+import { type OwnRetries, withOwnRetries } from "../state/own-retries.ts";
 
 /** The approximate size of what a message says about a job, without its record and id. */
 const JOB_BYTES = 16;

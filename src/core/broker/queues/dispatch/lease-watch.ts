@@ -1,6 +1,6 @@
-import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import type { Expiring, Slot } from "../../partition/deadlines.js";
-import type { QueueServices } from "../queue-services.js";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.ts";
+import type { Expiring, Slot } from "../../partition/deadlines.ts";
+import type { QueueServices } from "../queue-services.ts";
 
 /**
  * A new leader adds this to every lease. It exceeds the time for which a former leader may still have confirmed leases

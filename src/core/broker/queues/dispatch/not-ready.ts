@@ -1,6 +1,6 @@
-import { QuireError } from "../../../../base/errors.js";
-import { describeQueueGroup } from "../../../../base/queues/served-queue.js";
-import type { Dispatcher } from "./dispatcher.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { describeQueueGroup } from "../../../../base/queues/served-queue.ts";
+import type { Dispatcher } from "./dispatcher.ts";
 
 export const notReady = ({ group, partition: { topic, partition } }: Dispatcher, problem: string): QuireError =>
   new QuireError(

@@ -1,9 +1,9 @@
-import type { OffsetSet } from "../../formats/offset-set.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { LeasedOffsets } from "../queues-port.js";
-import type { GroupState } from "../state/group-state.js";
-import type { LeasedJobs } from "../state/lease.js";
-import { termOfLease } from "../state/lease-id.js";
+import type { OffsetSet } from "../../formats/offset-set.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { LeasedOffsets } from "../queues-port.ts";
+import type { GroupState } from "../state/group-state.ts";
+import type { LeasedJobs } from "../state/lease.ts";
+import { termOfLease } from "../state/lease-id.ts";
 
 /**
  * Returns the jobs of a lease that an earlier leader has sent without committing it, except those that another worker

@@ -1,9 +1,9 @@
-import { Fifo } from "../../../../base/algorithms/fifo.js";
-import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { Taker } from "../queues-port.js";
-import type { GroupState } from "../state/group-state.js";
-import type { DispatcherGroup } from "./dispatcher-group.js";
+import { Fifo } from "../../../../base/algorithms/fifo.ts";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { Taker } from "../queues-port.ts";
+import type { GroupState } from "../state/group-state.ts";
+import type { DispatcherGroup } from "./dispatcher-group.ts";
 
 /**
  * The number of jobs after which other work may run. A new leader with a million running jobs must serve new ones

@@ -2,15 +2,15 @@
  * Decides when a dispatcher needs no ticks. Only served queues and companion topics rest, because they come in
  * thousands. `waitlists` is undefined while the dispatcher has not looked for jobs.
  */
-import { isAbandonable } from "../../../../base/queues/abandonment-rules.js";
-import { hasTenantLimits, isLimited, type QueueSettings } from "../../../../base/queues/queue-settings.js";
-import { isCompanionGroup } from "../../../../base/topics/companion-topic.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { ConsumerRules } from "../queue-policy.js";
-import type { GroupState } from "../state/group-state.js";
-import { UNDELAYED_MARKS_MAX } from "../state/note-jobs.js";
-import type { DispatcherGroup } from "./dispatcher-group.js";
-import type { JobWaitlists } from "./job-waitlists.js";
+import { isAbandonable } from "../../../../base/queues/abandonment-rules.ts";
+import { hasTenantLimits, isLimited, type QueueSettings } from "../../../../base/queues/queue-settings.ts";
+import { isCompanionGroup } from "../../../../base/topics/companion-topic.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { ConsumerRules } from "../queue-policy.ts";
+import type { GroupState } from "../state/group-state.ts";
+import { UNDELAYED_MARKS_MAX } from "../state/note-jobs.ts";
+import type { DispatcherGroup } from "./dispatcher-group.ts";
+import type { JobWaitlists } from "./job-waitlists.ts";
 
 interface Resting {
   readonly partition: LedQueuePartition;

@@ -1,6 +1,6 @@
-import type { GroupState } from "../state/group-state.js";
-import type { TriedJob } from "../state/tried-jobs.js";
-import type { JobWaitlists } from "./job-waitlists.js";
+import type { GroupState } from "../state/group-state.ts";
+import type { TriedJob } from "../state/tried-jobs.ts";
+import type { JobWaitlists } from "./job-waitlists.ts";
 
 /** Gives new waitlists the held keys and the jobs with a history. */
 export function restoreWaitlists(waitlists: JobWaitlists, state: GroupState): void {

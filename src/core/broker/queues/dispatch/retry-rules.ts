@@ -1,12 +1,12 @@
 /** Decides what happens to a job whose attempt has not succeeded. Pure. */
 
-import { queueLimits } from "../../../../base/limits.js";
-import type { Random } from "../../../../base/ports.js";
-import type { QueueSettings } from "../../../../base/queues/queue-settings.js";
-import type { QueueRules } from "../../../../base/queues/served-queue.js";
-import type { Settlement } from "../queues-port.js";
-import type { SettleStep } from "../state/queue-steps.js";
-import type { TriedJob } from "../state/tried-jobs.js";
+import { queueLimits } from "../../../../base/limits.ts";
+import type { Random } from "../../../../base/ports.ts";
+import type { QueueSettings } from "../../../../base/queues/queue-settings.ts";
+import type { QueueRules } from "../../../../base/queues/served-queue.ts";
+import type { Settlement } from "../queues-port.ts";
+import type { SettleStep } from "../state/queue-steps.ts";
+import type { TriedJob } from "../state/tried-jobs.ts";
 
 export type Fate = Pick<SettleStep, "ending" | "dueMs" | "error" | "deadReason" | "awaitsResult">;
 

@@ -1,9 +1,9 @@
-import { type QuireError, toQuireError } from "../../../../base/errors.js";
-import { delay } from "../../../../base/waiting.js";
-import { isStoreError } from "../../tiers/state/is-store-error.js";
-import type { JobBatch } from "../leader/job-batch.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { GroupState } from "../state/group-state.js";
+import { type QuireError, toQuireError } from "../../../../base/errors.ts";
+import { delay } from "../../../../base/waiting.ts";
+import { isStoreError } from "../../tiers/state/is-store-error.ts";
+import type { JobBatch } from "../leader/job-batch.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { GroupState } from "../state/group-state.ts";
 
 /** A read is stuck after this time. One failed request is not worth building the waitlists again. */
 const PATIENCE_MS = 2_000;

@@ -1,11 +1,11 @@
-import { queueLimits } from "../../../../base/limits.js";
-import { OffsetSet } from "../../formats/offset-set.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { GroupState } from "../state/group-state.js";
-import type { StepResult } from "../state/group-steps.js";
-import { type MarkPage, readPage } from "../state/marks.js";
-import type { GroupStep } from "../state/queue-steps.js";
-import type { DispatcherGroup } from "./dispatcher-group.js";
+import { queueLimits } from "../../../../base/limits.ts";
+import { OffsetSet } from "../../formats/offset-set.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { GroupState } from "../state/group-state.ts";
+import type { StepResult } from "../state/group-steps.ts";
+import { type MarkPage, readPage } from "../state/marks.ts";
+import type { GroupStep } from "../state/queue-steps.ts";
+import type { DispatcherGroup } from "./dispatcher-group.ts";
 
 const EXPIRED = "nobody took the job before it expired";
 /** The maximum number of jobs whose step is not applied yet. */

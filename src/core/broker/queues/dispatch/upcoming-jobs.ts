@@ -1,8 +1,8 @@
-import { queueLimits } from "../../../../base/limits.js";
-import type { JobBatch } from "../leader/job-batch.js";
-import type { GroupState } from "../state/group-state.js";
-import type { ExcerptRange } from "./excerpt.js";
-import type { JobWaitlists } from "./job-waitlists.js";
+import { queueLimits } from "../../../../base/limits.ts";
+import type { JobBatch } from "../leader/job-batch.ts";
+import type { GroupState } from "../state/group-state.ts";
+import type { ExcerptRange } from "./excerpt.ts";
+import type { JobWaitlists } from "./job-waitlists.ts";
 
 interface WaitingJobs {
   readonly group: GroupState;

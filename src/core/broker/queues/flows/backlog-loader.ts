@@ -1,11 +1,11 @@
-import { QuireError } from "../../../../base/errors.js";
-import { flowLimits } from "../../../../base/queues/flow-link.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import { type CopiedFlowJob, encodeFlowJobs, rowBytesOf } from "./flow-copy.js";
-import { FlowJob } from "./flow-job.js";
-import type { FlowState } from "./flow-state.js";
-import type { TailJob } from "./flow-steps.js";
-import { FLOW_MESSAGE_BYTES } from "./flows-port.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { flowLimits } from "../../../../base/queues/flow-link.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import { type CopiedFlowJob, encodeFlowJobs, rowBytesOf } from "./flow-copy.ts";
+import { FlowJob } from "./flow-job.ts";
+import type { FlowState } from "./flow-state.ts";
+import type { TailJob } from "./flow-steps.ts";
+import { FLOW_MESSAGE_BYTES } from "./flows-port.ts";
 
 const JOBS_PER_STEP = 2_000;
 /** The tail may have long runs of other or deleted records. */

@@ -1,12 +1,12 @@
-import { toQuireError } from "../../../../base/errors.js";
-import type { FlowRelative } from "../../../../base/queues/flow-link.js";
-import { readableOffset } from "../../readable-range.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import { type FlowJob, type JobEnd, MISSING, verdictOf } from "./flow-job.js";
-import { isGone } from "./flow-lookup.js";
-import { writeEnds } from "./flow-requests.js";
-import type { FlowState } from "./flow-state.js";
-import type { ChildEnd } from "./flow-steps.js";
+import { toQuireError } from "../../../../base/errors.ts";
+import type { FlowRelative } from "../../../../base/queues/flow-link.ts";
+import { readableOffset } from "../../readable-range.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import { type FlowJob, type JobEnd, MISSING, verdictOf } from "./flow-job.ts";
+import { isGone } from "./flow-lookup.ts";
+import { writeEnds } from "./flow-requests.ts";
+import type { FlowState } from "./flow-state.ts";
+import type { ChildEnd } from "./flow-steps.ts";
 
 const CHILDREN_PER_TICK = 2_000;
 /** The pause between two rounds over all parents. */

@@ -1,7 +1,7 @@
-import { murmur2 } from "../../../../base/algorithms/murmur2.js";
-import { flowLimits } from "../../../../base/queues/flow-link.js";
-import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { OffsetSet } from "../../formats/offset-set.js";
+import { murmur2 } from "../../../../base/algorithms/murmur2.ts";
+import { flowLimits } from "../../../../base/queues/flow-link.ts";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { OffsetSet } from "../../formats/offset-set.ts";
 
 /** Bounds the memory for the ids of flows. A collision only delays the answer that a job is unknown. */
 const HASH_MASK = 2 ** 22 - 1;

@@ -3,15 +3,15 @@
  * and after their number the ends of children, each after its position. Backups keep this format, so a change needs a
  * new version in `details-page.ts`.
  */
-import { type FlowLink, flowLimits, flowLinkBytes } from "../../../../base/queues/flow-link.js";
-import { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { readLink, writeLink } from "../../formats/flow-link-bytes.js";
-import type { Marks } from "../state/marks.js";
-import type { FlowBacklog } from "./flow-backlog.js";
-import { FlowJob, type JobEnd } from "./flow-job.js";
-import { readEnd, writeEnd } from "./flow-snapshot.js";
-import type { FlowState } from "./flow-state.js";
-import type { BacklogStep, ChildEnd, ImportFlowsStep } from "./flow-steps.js";
+import { type FlowLink, flowLimits, flowLinkBytes } from "../../../../base/queues/flow-link.ts";
+import { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { readLink, writeLink } from "../../formats/flow-link-bytes.ts";
+import type { Marks } from "../state/marks.ts";
+import type { FlowBacklog } from "./flow-backlog.ts";
+import { FlowJob, type JobEnd } from "./flow-job.ts";
+import { readEnd, writeEnd } from "./flow-snapshot.ts";
+import type { FlowState } from "./flow-state.ts";
+import type { BacklogStep, ChildEnd, ImportFlowsStep } from "./flow-steps.ts";
 
 /** A job with some of its ends. A parent with large results takes several of these. */
 export interface CopiedFlowJob {

@@ -1,15 +1,15 @@
-import { unreachable } from "../../../../base/assert.js";
-import { type FlowLink, flowLimits } from "../../../../base/queues/flow-link.js";
-import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import type { IndexedJob } from "../../formats/job-index.js";
-import type { ModuleStates } from "../../partition/partition-module.js";
-import type { Marks } from "../state/marks.js";
-import { FlowBacklog } from "./flow-backlog.js";
-import { importFlowJobs, loadFlowJobs } from "./flow-copy.js";
-import { BLOCKED_MS } from "./flow-job.js";
-import { FlowState, firstDueMs } from "./flow-state.js";
-import type { BacklogStep, FlowStep, ImportFlowsStep, NameGroupStep } from "./flow-steps.js";
-import { GroupNames, type SavedGroupNames } from "./group-names.js";
+import { unreachable } from "../../../../base/assert.ts";
+import { type FlowLink, flowLimits } from "../../../../base/queues/flow-link.ts";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import type { IndexedJob } from "../../formats/job-index.ts";
+import type { ModuleStates } from "../../partition/partition-module.ts";
+import type { Marks } from "../state/marks.ts";
+import { FlowBacklog } from "./flow-backlog.ts";
+import { importFlowJobs, loadFlowJobs } from "./flow-copy.ts";
+import { BLOCKED_MS } from "./flow-job.ts";
+import { FlowState, firstDueMs } from "./flow-state.ts";
+import type { BacklogStep, FlowStep, ImportFlowsStep, NameGroupStep } from "./flow-steps.ts";
+import { GroupNames, type SavedGroupNames } from "./group-names.ts";
 
 export interface SavedFlowEntries {
   readonly groupNames?: SavedGroupNames | undefined;

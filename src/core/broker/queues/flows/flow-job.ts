@@ -1,5 +1,5 @@
-import { type FlowLink, type FlowRelative, ON_FAILURE } from "../../../../base/queues/flow-link.js";
-import { firstPosition } from "../../formats/first-position.js";
+import { type FlowLink, type FlowRelative, ON_FAILURE } from "../../../../base/queues/flow-link.ts";
+import { firstPosition } from "../../formats/first-position.ts";
 
 /**
  * `pending` is a dead letter that was retried, and `missing` a job that its partition does not know. Snapshots store

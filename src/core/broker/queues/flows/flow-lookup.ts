@@ -1,11 +1,11 @@
 /** What the leader of a partition knows about the jobs of its flows. */
 
-import type { QuireError } from "../../../../base/errors.js";
-import { compactedOffset, readableOffset } from "../../readable-range.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { GroupState } from "../state/group-state.js";
-import { type FlowJob, type JobEnd, MISSING } from "./flow-job.js";
-import type { FlowState } from "./flow-state.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import { compactedOffset, readableOffset } from "../../readable-range.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { GroupState } from "../state/group-state.ts";
+import { type FlowJob, type JobEnd, MISSING } from "./flow-job.ts";
+import type { FlowState } from "./flow-state.ts";
 
 export const isCommitted = ({ replica }: LedQueuePartition, { offset }: FlowJob): boolean =>
   offset < readableOffset(replica);

@@ -1,10 +1,10 @@
-import { toQuireError } from "../../../../base/errors.js";
-import type { FlowRelative } from "../../../../base/queues/flow-link.js";
-import type { TopicPartition } from "../../../cluster/view.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { FlowJob, JobEnd } from "./flow-job.js";
-import { isGone } from "./flow-lookup.js";
-import { FLOW_MESSAGE_BYTES, jsonBytesOf } from "./flows-port.js";
+import { toQuireError } from "../../../../base/errors.ts";
+import type { FlowRelative } from "../../../../base/queues/flow-link.ts";
+import type { TopicPartition } from "../../../cluster/view.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { FlowJob, JobEnd } from "./flow-job.ts";
+import { isGone } from "./flow-lookup.ts";
+import { FLOW_MESSAGE_BYTES, jsonBytesOf } from "./flows-port.ts";
 
 const RETRY_MS_MIN = 10;
 const RETRY_MS_MAX = 500;

@@ -1,11 +1,11 @@
 /** Answers the requests about the flows of one partition. */
-import { unreachable } from "../../../../base/assert.js";
-import { flowLinkBytes } from "../../../../base/queues/flow-link.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import { timeUnknown } from "../queue-services.js";
-import { type FlowJob, type JobEnd, MISSING } from "./flow-job.js";
-import { endOf, groupIdOf, isCommitted } from "./flow-lookup.js";
-import type { ChildEnd } from "./flow-steps.js";
+import { unreachable } from "../../../../base/assert.ts";
+import { flowLinkBytes } from "../../../../base/queues/flow-link.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import { timeUnknown } from "../queue-services.ts";
+import { type FlowJob, type JobEnd, MISSING } from "./flow-job.ts";
+import { endOf, groupIdOf, isCommitted } from "./flow-lookup.ts";
+import type { ChildEnd } from "./flow-steps.ts";
 import {
   type ChildrenPage,
   FLOW_MESSAGE_BYTES,
@@ -14,7 +14,7 @@ import {
   type FlowRequest,
   type FlowView,
   jsonBytesOf,
-} from "./flows-port.js";
+} from "./flows-port.ts";
 
 /**
  * Resolves when a quorum has confirmed that this broker leads. A replaced leader lacks the newest jobs, and must not

@@ -1,19 +1,19 @@
-import { features, supports } from "../../../../base/feature-level.js";
-import { MIB, queueLimits } from "../../../../base/limits.js";
-import { type FlowRelative, flowLimits } from "../../../../base/queues/flow-link.js";
-import { isUntouchedCopy } from "../../copies/state/is-untouched-copy.js";
-import type { Dispatcher } from "../dispatch/dispatcher.js";
-import { expiresByItself } from "../dispatch/expires-by-itself.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { Mark } from "../state/marks.js";
-import type { GroupStep } from "../state/queue-steps.js";
-import { BacklogLoader } from "./backlog-loader.js";
-import { FlowAudit } from "./flow-audit.js";
-import { type FlowJob, type JobEnd, verdictOf } from "./flow-job.js";
-import { endOf, isCommitted, mayRun } from "./flow-lookup.js";
-import { FlowReporter } from "./flow-reporter.js";
-import type { FlowObserver, FlowState } from "./flow-state.js";
-import { ForgottenJobs } from "./forgotten-jobs.js";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { MIB, queueLimits } from "../../../../base/limits.ts";
+import { type FlowRelative, flowLimits } from "../../../../base/queues/flow-link.ts";
+import { isUntouchedCopy } from "../../copies/state/is-untouched-copy.ts";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import { expiresByItself } from "../dispatch/expires-by-itself.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { Mark } from "../state/marks.ts";
+import type { GroupStep } from "../state/queue-steps.ts";
+import { BacklogLoader } from "./backlog-loader.ts";
+import { FlowAudit } from "./flow-audit.ts";
+import { type FlowJob, type JobEnd, verdictOf } from "./flow-job.ts";
+import { endOf, isCommitted, mayRun } from "./flow-lookup.ts";
+import { FlowReporter } from "./flow-reporter.ts";
+import type { FlowObserver, FlowState } from "./flow-state.ts";
+import { ForgottenJobs } from "./forgotten-jobs.ts";
 
 const JOBS_PER_SLICE = 2_000;
 /** Beyond `flowLimits.keptMsMin`, the jobs that nobody needs are kept for operators. */

@@ -2,10 +2,10 @@
  * A job of a flow in a snapshot. Format (`bytes.ts`): offset, link, job id, due time, its ends with their groups, and
  * an end or 0 for each child.
  */
-import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { corruptEntry } from "../../formats/corrupt-entry.js";
-import { readLink, writeLink } from "../../formats/flow-link-bytes.js";
-import { END_STATES, FlowJob, type JobEnd } from "./flow-job.js";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { corruptEntry } from "../../formats/corrupt-entry.ts";
+import { readLink, writeLink } from "../../formats/flow-link-bytes.ts";
+import { END_STATES, FlowJob, type JobEnd } from "./flow-job.ts";
 
 export function writeFlowJob(writer: ByteWriter, { offset, link, jobId, dueMs, ends, childEnds }: FlowJob): void {
   writer.number(offset);

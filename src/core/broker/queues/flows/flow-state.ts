@@ -1,16 +1,16 @@
-import { type FlowLink, flowLimits } from "../../../../base/queues/flow-link.js";
-import { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import type { IndexedJob } from "../../formats/job-index.js";
-import { OffsetSet } from "../../formats/offset-set.js";
-import type { ModuleState, PartitionModule } from "../../partition/partition-module.js";
-import type { Finish, GroupState } from "../state/group-state.js";
-import type { StepResult } from "../state/group-steps.js";
-import type { Mark, Marks } from "../state/marks.js";
-import type { GroupStep } from "../state/queue-steps.js";
-import { BLOCKED_MS, FlowJob, type JobEnd } from "./flow-job.js";
-import { readFlowJob, writeFlowJob } from "./flow-snapshot.js";
-import type { ChildEnd, FlowStep } from "./flow-steps.js";
-import { ForgottenJobs } from "./forgotten-jobs.js";
+import { type FlowLink, flowLimits } from "../../../../base/queues/flow-link.ts";
+import { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import type { IndexedJob } from "../../formats/job-index.ts";
+import { OffsetSet } from "../../formats/offset-set.ts";
+import type { ModuleState, PartitionModule } from "../../partition/partition-module.ts";
+import type { Finish, GroupState } from "../state/group-state.ts";
+import type { StepResult } from "../state/group-steps.ts";
+import type { Mark, Marks } from "../state/marks.ts";
+import type { GroupStep } from "../state/queue-steps.ts";
+import { BLOCKED_MS, FlowJob, type JobEnd } from "./flow-job.ts";
+import { readFlowJob, writeFlowJob } from "./flow-snapshot.ts";
+import type { ChildEnd, FlowStep } from "./flow-steps.ts";
+import { ForgottenJobs } from "./forgotten-jobs.ts";
 
 /** Its methods are called while an entry is applied, so they must not propose entries. */
 export interface FlowObserver {

@@ -1,4 +1,4 @@
-import type { JobEnd } from "./flow-job.js";
+import type { JobEnd } from "./flow-job.ts";
 
 export type ChildEnd = readonly [parentOffset: number, position: number, end: JobEnd];
 

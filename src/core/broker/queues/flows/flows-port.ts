@@ -3,11 +3,11 @@
  * feature level 9 on.
  */
 
-import { KIB } from "../../../../base/limits.js";
-import type { FlowLink, FlowRelative } from "../../../../base/queues/flow-link.js";
-import type { TopicPartition } from "../../../cluster/view.js";
-import { type JobEnd, textBytesOf } from "./flow-job.js";
-import type { ChildEnd } from "./flow-steps.js";
+import { KIB } from "../../../../base/limits.ts";
+import type { FlowLink, FlowRelative } from "../../../../base/queues/flow-link.ts";
+import type { TopicPartition } from "../../../cluster/view.ts";
+import { type JobEnd, textBytesOf } from "./flow-job.ts";
+import type { ChildEnd } from "./flow-steps.ts";
 
 /** A parent and one of its children, by their numbers. */
 export type FlowEdge = readonly [flowId: string, parent: number, child: number];

@@ -1,6 +1,6 @@
-import { flowLimits } from "../../../../base/queues/flow-link.js";
-import { OffsetSet } from "../../formats/offset-set.js";
-import type { FlowJob } from "./flow-job.js";
+import { flowLimits } from "../../../../base/queues/flow-link.ts";
+import { OffsetSet } from "../../formats/offset-set.ts";
+import type { FlowJob } from "./flow-job.ts";
 
 /**
  * The jobs that a crowded partition has forgotten before `flowLimits.keptMsMin`. Its leader keeps them for that time,

@@ -1,5 +1,5 @@
-import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import type { FlowJob } from "./flow-job.js";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.ts";
+import type { FlowJob } from "./flow-job.ts";
 
 interface DeletedGroup {
   readonly id: number;

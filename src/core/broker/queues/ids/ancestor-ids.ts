@@ -1,12 +1,12 @@
-import { InvariantError } from "../../../../base/assert.js";
-import { QuireError, toQuireError } from "../../../../base/errors.js";
-import { queueLimits } from "../../../../base/limits.js";
-import { type BatchJob, IdMode } from "../../../../base/queues/job-options.js";
-import { ancestorsOf, type Relative } from "../../../../base/topics/growth.js";
-import type { TopicInfo } from "../../../cluster/view.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import { hashesOf } from "../state/job-ids.js";
-import type { IdsQuestion, InheritedId, InheritedIds } from "./inherited-ids.js";
+import { InvariantError } from "../../../../base/assert.ts";
+import { QuireError, toQuireError } from "../../../../base/errors.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import { type BatchJob, IdMode } from "../../../../base/queues/job-options.ts";
+import { ancestorsOf, type Relative } from "../../../../base/topics/growth.ts";
+import type { TopicInfo } from "../../../cluster/view.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import { hashesOf } from "../state/job-ids.ts";
+import type { IdsQuestion, InheritedId, InheritedIds } from "./inherited-ids.ts";
 
 const IDS_PER_QUESTION = 1_000;
 /** An ancestor lists its remaining ids at most this often, because it examines all of its ids for that. */

@@ -1,14 +1,14 @@
-import { QuireError } from "../../../../base/errors.js";
-import { IdMode, type OriginalPlace } from "../../../../base/queues/job-options.js";
-import type { TransactionId } from "../../../../base/transaction-id.js";
-import type { IndexedJob } from "../../formats/job-index.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { GroupState } from "../state/group-state.js";
-import type { KnownJobId } from "../state/job-ids.js";
-import { NAMESAKES_MAX, namesakesOf, replacesAtCommit, uncommittedOwner } from "./current-job.js";
-import { NO_GROUP } from "./inherited-ids.js";
-import type { InheritedJobs } from "./inherited-jobs.js";
-import type { Places } from "./places.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { IdMode, type OriginalPlace } from "../../../../base/queues/job-options.ts";
+import type { TransactionId } from "../../../../base/transaction-id.ts";
+import type { IndexedJob } from "../../formats/job-index.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { GroupState } from "../state/group-state.ts";
+import type { KnownJobId } from "../state/job-ids.ts";
+import { NAMESAKES_MAX, namesakesOf, replacesAtCommit, uncommittedOwner } from "./current-job.ts";
+import { NO_GROUP } from "./inherited-ids.ts";
+import type { InheritedJobs } from "./inherited-jobs.ts";
+import type { Places } from "./places.ts";
 
 /** A transaction that has been open for this time may be part of a deadlock. */
 const DEADLOCK_MS = 20;

@@ -1,8 +1,8 @@
-import { QuireError } from "../../../../base/errors.js";
-import { findState } from "../../partition/partition-state.js";
-import { type OpenTransaction, OpenTransactions } from "../../transactions/participant/open-transactions.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { GroupState } from "../state/group-state.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { findState } from "../../partition/partition-state.ts";
+import { type OpenTransaction, OpenTransactions } from "../../transactions/participant/open-transactions.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { GroupState } from "../state/group-state.ts";
 
 /** A lookup considers this many unfinished jobs with one id: the newest ones. */
 export const NAMESAKES_MAX = 256;

@@ -1,10 +1,10 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { QueuePartition } from "../leader/queue-partition.js";
-import { timeUnknown } from "../queue-services.js";
-import { confirmLeader } from "../results/find-jobs.js";
-import { BatchIds } from "./batch-ids.js";
-import { replacesAtCommit, uncommittedOwner } from "./current-job.js";
-import type { DescribedId, IdsAnswer, IdsQuestion } from "./inherited-ids.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { QueuePartition } from "../leader/queue-partition.ts";
+import { timeUnknown } from "../queue-services.ts";
+import { confirmLeader } from "../results/find-jobs.ts";
+import { BatchIds } from "./batch-ids.ts";
+import { replacesAtCommit, uncommittedOwner } from "./current-job.ts";
+import type { DescribedId, IdsAnswer, IdsQuestion } from "./inherited-ids.ts";
 
 /** With more ids that matter, a descendant asks about every id. */
 const REMAINING_MAX = 10_000;

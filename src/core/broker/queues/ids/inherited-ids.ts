@@ -1,6 +1,6 @@
 /** What a descendant asks an ancestor about the job ids before its fence. */
-import type { TransactionId } from "../../../../base/transaction-id.js";
-import type { KnownJobId } from "../state/job-ids.js";
+import type { TransactionId } from "../../../../base/transaction-id.ts";
+import type { KnownJobId } from "../state/job-ids.ts";
 
 /** In place of the id of a group, in a partition without groups. */
 export const NO_GROUP = 0;

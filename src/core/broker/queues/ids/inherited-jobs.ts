@@ -1,8 +1,8 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { OriginalPlace } from "../../../../base/queues/job-options.js";
-import { NAMESAKES_MAX } from "./current-job.js";
-import type { InheritedId } from "./inherited-ids.js";
-import type { Places } from "./places.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { OriginalPlace } from "../../../../base/queues/job-options.ts";
+import { NAMESAKES_MAX } from "./current-job.ts";
+import type { InheritedId } from "./inherited-ids.ts";
+import type { Places } from "./places.ts";
 
 /** Whether this partition has replaced a job of an ancestor, whose answer may be older than that. */
 export type HasReplaced = (ancestor: number, offset: number) => boolean;

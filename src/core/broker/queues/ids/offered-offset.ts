@@ -1,5 +1,5 @@
-import { readableOffset } from "../../readable-range.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
+import { readableOffset } from "../../readable-range.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
 
 /**
  * Returns the offset at which queue groups stop. A job that replaces one of an ancestor waits until the ancestor knows

@@ -1,9 +1,9 @@
-import { InvariantError } from "../../../../base/assert.js";
-import { QuireError, toQuireError } from "../../../../base/errors.js";
-import { ancestorsOf } from "../../../../base/topics/growth.js";
-import { OffsetSet } from "../../formats/offset-set.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import { offsetsIn } from "./places.js";
+import { InvariantError } from "../../../../base/assert.ts";
+import { QuireError, toQuireError } from "../../../../base/errors.ts";
+import { ancestorsOf } from "../../../../base/topics/growth.ts";
+import { OffsetSet } from "../../formats/offset-set.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import { offsetsIn } from "./places.ts";
 
 /** A round takes no further record once it replaces this many jobs. */
 const JOBS_PER_ROUND = 2_000;

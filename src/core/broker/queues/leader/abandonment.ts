@@ -1,6 +1,6 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { Dispatcher } from "../dispatch/dispatcher.js";
-import { abandonedRanges } from "../state/abandoned-jobs.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import { abandonedRanges } from "../state/abandoned-jobs.ts";
 
 /** The time without a worker after which the leader looks for waiting jobs, and the time between further looks. */
 const LOOK_MS = 60_000;

@@ -1,5 +1,5 @@
-import { firstPosition } from "../../formats/first-position.js";
-import type { BatchCache, Cached } from "./batch-cache.js";
+import { firstPosition } from "../../formats/first-position.ts";
+import type { BatchCache, Cached } from "./batch-cache.ts";
 
 /** The entries of a cache that belong to one partition. They are sorted by offset, and do not overlap. */
 export class BatchList<Batch extends Cached> {

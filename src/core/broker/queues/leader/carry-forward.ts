@@ -3,14 +3,14 @@
  * log under their original offsets.
  */
 
-import { KIB, MIB } from "../../../../base/limits.js";
-import { flowLinkBytes } from "../../../../base/queues/flow-link.js";
-import { EntryKind } from "../../../replica/replica-ports.js";
-import type { SegmentInfo } from "../../../storage/log.js";
-import { wholeLogOf } from "../../tiers/state/whole-log.js";
-import { type CarriedRecord, encodeCarried } from "../state/carried-entry.js";
-import type { LedQueuePartition } from "./led-partition.js";
-import { PAGES_PER_STEP } from "./sweeper.js";
+import { KIB, MIB } from "../../../../base/limits.ts";
+import { flowLinkBytes } from "../../../../base/queues/flow-link.ts";
+import { EntryKind } from "../../../replica/replica-ports.ts";
+import type { SegmentInfo } from "../../../storage/log.ts";
+import { wholeLogOf } from "../../tiers/state/whole-log.ts";
+import { type CarriedRecord, encodeCarried } from "../state/carried-entry.ts";
+import type { LedQueuePartition } from "./led-partition.ts";
+import { PAGES_PER_STEP } from "./sweeper.ts";
 
 /** The approximate maximum size of an entry. To hand out one carried record, the leader reads its whole entry. */
 const ENTRY_BYTES = 256 * KIB;

@@ -1,11 +1,11 @@
 /** Decides for how long the queue groups of a partition can do without a leader. */
-import { isAbandonable } from "../../../../base/queues/abandonment-rules.js";
-import type { Dispatcher } from "../dispatch/dispatcher.js";
-import { expiresByItself } from "../dispatch/expires-by-itself.js";
-import { needsTicks } from "../dispatch/rest-rules.js";
-import { type Mark, readPage } from "../state/marks.js";
-import { UNDELAYED_MARKS_MAX } from "../state/note-jobs.js";
-import type { LedQueuePartition } from "./led-partition.js";
+import { isAbandonable } from "../../../../base/queues/abandonment-rules.ts";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import { expiresByItself } from "../dispatch/expires-by-itself.ts";
+import { needsTicks } from "../dispatch/rest-rules.ts";
+import { type Mark, readPage } from "../state/marks.ts";
+import { UNDELAYED_MARKS_MAX } from "../state/note-jobs.ts";
+import type { LedQueuePartition } from "./led-partition.ts";
 
 /** A partition with more jobs that have options stays open, because its next leader would have to read them all. */
 const MARKS_MAX = 1_000;

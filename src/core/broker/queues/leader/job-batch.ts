@@ -1,15 +1,15 @@
-import { assert } from "../../../../base/assert.js";
-import { QuireError } from "../../../../base/errors.js";
-import { ownCopy } from "../../../../base/own-buffer.js";
-import { endOffsetOf, type Frame } from "../../../../base/records/frame.js";
-import { firstPosition } from "../../formats/first-position.js";
-import { decodeJobIndex, type IndexedJob } from "../../formats/job-index.js";
-import { jobIndexOf } from "../../formats/merged-index.js";
-import type { RecordCodec, RecordLayout } from "../../formats/record-codec.js";
-import { type CarriedRecord, decodeCarriedRecords } from "../state/carried-entry.js";
-import type { CarriedPiece } from "../state/carried-pieces.js";
-import { checkOfTenant, hashOfTenant, tenantId, tenantInOptions } from "../tenants/tenant-id.js";
-import type { Cached } from "./batch-cache.js";
+import { assert } from "../../../../base/assert.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { ownCopy } from "../../../../base/own-buffer.ts";
+import { endOffsetOf, type Frame } from "../../../../base/records/frame.ts";
+import { firstPosition } from "../../formats/first-position.ts";
+import { decodeJobIndex, type IndexedJob } from "../../formats/job-index.ts";
+import { jobIndexOf } from "../../formats/merged-index.ts";
+import type { RecordCodec, RecordLayout } from "../../formats/record-codec.ts";
+import { type CarriedRecord, decodeCarriedRecords } from "../state/carried-entry.ts";
+import type { CarriedPiece } from "../state/carried-pieces.ts";
+import { checkOfTenant, hashOfTenant, tenantId, tenantInOptions } from "../tenants/tenant-id.ts";
+import type { Cached } from "./batch-cache.ts";
 
 /**
  * Records that are ready to be handed out. A record is found by its position, which `positionOf` returns. The leader

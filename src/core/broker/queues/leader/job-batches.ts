@@ -1,6 +1,6 @@
-import { QuireError, toQuireError } from "../../../../base/errors.js";
-import { indexPlus, type LogIndex, logIndex, offset as toOffset } from "../../../../base/ids.js";
-import { KIB, limits } from "../../../../base/limits.js";
+import { QuireError, toQuireError } from "../../../../base/errors.ts";
+import { indexPlus, type LogIndex, logIndex, offset as toOffset } from "../../../../base/ids.ts";
+import { KIB, limits } from "../../../../base/limits.ts";
 import {
   BodyFormat,
   endOffsetOf,
@@ -8,19 +8,19 @@ import {
   hasPlainBody,
   hasRecords,
   isCompressed,
-} from "../../../../base/records/frame.js";
-import { servedBytesMaxOf } from "../../../../base/topics/size-limits.js";
-import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
-import { ChunkDirectory } from "../../compaction/chunk-directory.js";
-import { compactedFrames } from "../../compaction/compacted-frames.js";
-import { findState } from "../../partition/partition-state.js";
-import { compactedOffset } from "../../readable-range.js";
-import { historyOf } from "../../tiers/state/history-of.js";
-import { localStartOf } from "../../tiers/state/needs.js";
-import type { QueueServices } from "../queue-services.js";
-import type { QueueState } from "../state/queue-state.js";
-import type { BatchCache } from "./batch-cache.js";
-import { BatchList } from "./batch-list.js";
+} from "../../../../base/records/frame.ts";
+import { servedBytesMaxOf } from "../../../../base/topics/size-limits.ts";
+import { EntryKind, type Replica } from "../../../replica/replica-ports.ts";
+import { ChunkDirectory } from "../../compaction/chunk-directory.ts";
+import { compactedFrames } from "../../compaction/compacted-frames.ts";
+import { findState } from "../../partition/partition-state.ts";
+import { compactedOffset } from "../../readable-range.ts";
+import { historyOf } from "../../tiers/state/history-of.ts";
+import { localStartOf } from "../../tiers/state/needs.ts";
+import type { QueueServices } from "../queue-services.ts";
+import type { QueueState } from "../state/queue-state.ts";
+import type { BatchCache } from "./batch-cache.ts";
+import { BatchList } from "./batch-list.ts";
 import {
   AppendedBatch,
   type CachedBatch,
@@ -29,8 +29,8 @@ import {
   type JobBatch,
   type LaidOut,
   laidOut,
-} from "./job-batch.js";
-import type { QueueWriter } from "./queue-writer.js";
+} from "./job-batch.ts";
+import type { QueueWriter } from "./queue-writer.ts";
 
 /** The maximum number of batches that one read adds to the cache. */
 const READ_BATCHES_MAX = 256;

@@ -1,9 +1,9 @@
-import { crc32 } from "../../../../base/algorithms/crc32.js";
-import { QuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { limits, queueLimits } from "../../../../base/limits.js";
-import { storesDemotions } from "../../../../base/queues/fine-priority.js";
-import { flowLimits } from "../../../../base/queues/flow-link.js";
+import { crc32 } from "../../../../base/algorithms/crc32.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { limits, queueLimits } from "../../../../base/limits.ts";
+import { storesDemotions } from "../../../../base/queues/fine-priority.ts";
+import { flowLimits } from "../../../../base/queues/flow-link.ts";
 import {
   type BatchJob,
   CLOCK_TOLERANCE_MS,
@@ -14,19 +14,19 @@ import {
   type JobOptions,
   NO_JOB_OPTIONS,
   PROTOCOL_NAMES,
-} from "../../../../base/queues/job-options.js";
-import { Compression, type RecordIndex } from "../../../../base/records/record-batch.js";
-import { jobAlreadyExists, requireFeature } from "../../../../base/refusals.js";
-import { excessBytesOf } from "../../../../base/topics/size-limits.js";
-import type { OfferedBatch, PreparedRequest } from "../../data-plane-port.js";
-import { encodeJobIndex, type IndexedJob, type Occurrence } from "../../formats/job-index.js";
-import { keyHash } from "../../formats/record-codec.js";
-import { BatchIds, type IdGroups, type PlacedId } from "../ids/batch-ids.js";
-import type { InheritedIds } from "../ids/inherited-ids.js";
-import { type HasReplaced, InheritedJobs } from "../ids/inherited-jobs.js";
-import { timeUnknown } from "../queue-services.js";
-import { checkOfTenant, hashOfTenant, tenantOfName } from "../tenants/tenant-id.js";
-import type { LedQueuePartition } from "./led-partition.js";
+} from "../../../../base/queues/job-options.ts";
+import { Compression, type RecordIndex } from "../../../../base/records/record-batch.ts";
+import { jobAlreadyExists, requireFeature } from "../../../../base/refusals.ts";
+import { excessBytesOf } from "../../../../base/topics/size-limits.ts";
+import type { OfferedBatch, PreparedRequest } from "../../data-plane-port.ts";
+import { encodeJobIndex, type IndexedJob, type Occurrence } from "../../formats/job-index.ts";
+import { keyHash } from "../../formats/record-codec.ts";
+import { BatchIds, type IdGroups, type PlacedId } from "../ids/batch-ids.ts";
+import type { InheritedIds } from "../ids/inherited-ids.ts";
+import { type HasReplaced, InheritedJobs } from "../ids/inherited-jobs.ts";
+import { timeUnknown } from "../queue-services.ts";
+import { checkOfTenant, hashOfTenant, tenantOfName } from "../tenants/tenant-id.ts";
+import type { LedQueuePartition } from "./led-partition.ts";
 
 /** A refusal names this many records, so that it fits into the trailers of a call. */
 const NAMED_MAX = 200;

@@ -1,9 +1,9 @@
 /** Hands a schedule over to the partition that has its key after a growth. */
-import { QuireError } from "../../../../base/errors.js";
-import type { ScheduleHolder } from "../../../../base/queues/schedule-rules.js";
-import type { ScheduleInfo } from "../../../cluster/queue-info.js";
-import { relativeAt } from "../order/relative-at.js";
-import type { LedQueuePartition } from "./led-partition.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { ScheduleHolder } from "../../../../base/queues/schedule-rules.ts";
+import type { ScheduleInfo } from "../../../cluster/queue-info.ts";
+import { relativeAt } from "../order/relative-at.ts";
+import type { LedQueuePartition } from "./led-partition.ts";
 
 export interface LastOccurrenceRequest {
   readonly schedule: number;

@@ -1,8 +1,8 @@
-import type { Replica } from "../../../replica/replica-ports.js";
-import type { QueueServices } from "../queue-services.js";
-import type { QueueState } from "../state/queue-state.js";
-import type { JobBatches } from "./job-batches.js";
-import type { QueueWriter } from "./queue-writer.js";
+import type { Replica } from "../../../replica/replica-ports.ts";
+import type { QueueServices } from "../queue-services.ts";
+import type { QueueState } from "../state/queue-state.ts";
+import type { JobBatches } from "./job-batches.ts";
+import type { QueueWriter } from "./queue-writer.ts";
 
 /** A partition during one term in which this broker leads it, as the parts of queue groups see it. */
 export interface LedQueuePartition {

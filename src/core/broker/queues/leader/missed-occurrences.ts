@@ -1,5 +1,5 @@
-import { queueLimits } from "../../../../base/limits.js";
-import { nextOrObstacle } from "../../../../base/queues/recurrence.js";
+import { queueLimits } from "../../../../base/limits.ts";
+import { nextOrObstacle } from "../../../../base/queues/recurrence.ts";
 
 type Times = Parameters<typeof nextOrObstacle>[0];
 

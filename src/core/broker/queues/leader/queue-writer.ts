@@ -1,13 +1,13 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { KIB } from "../../../../base/limits.js";
-import type { Clock } from "../../../../base/ports.js";
-import { resultBytesOf } from "../../../../base/queues/job-results.js";
-import { EntryKind, type Leadership } from "../../../replica/replica-ports.js";
-import { type StepDone, StepWriter } from "../../partition/step-writer.js";
-import { flowStepBytes } from "../flows/flows-port.js";
-import type { StepResult } from "../state/group-steps.js";
-import type { QueueState } from "../state/queue-state.js";
-import { encodeSteps, type QueueStep } from "../state/queue-steps.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { KIB } from "../../../../base/limits.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import { resultBytesOf } from "../../../../base/queues/job-results.ts";
+import { EntryKind, type Leadership } from "../../../replica/replica-ports.ts";
+import { type StepDone, StepWriter } from "../../partition/step-writer.ts";
+import { flowStepBytes } from "../flows/flows-port.ts";
+import type { StepResult } from "../state/group-steps.ts";
+import type { QueueState } from "../state/queue-state.ts";
+import { encodeSteps, type QueueStep } from "../state/queue-steps.ts";
 
 export type StepOutcome = StepDone<StepResult>;
 

@@ -1,18 +1,18 @@
-import { QuireError, toQuireError } from "../../../../base/errors.js";
-import type { Timer } from "../../../../base/ports.js";
-import { NO_JOB_OPTIONS } from "../../../../base/queues/job-options.js";
-import { nextOrObstacle } from "../../../../base/queues/recurrence.js";
-import { AUTHORS_DENIED, describeHolder } from "../../../../base/queues/schedule-rules.js";
-import { plainHeader } from "../../../../base/records/record-batch.js";
-import { usesAppendTime } from "../../../../base/topics/topic-settings.js";
-import type { ScheduleInfo } from "../../../cluster/queue-info.js";
-import { EntryKind } from "../../../replica/replica-ports.js";
-import type { HeldSchedule } from "../queues-port.js";
-import type { PassScheduleStep } from "../state/scheduled-jobs.js";
-import type { JobIntake } from "./job-intake.js";
-import { askLastOccurrence, type LastOccurrence, type UnfinishedJob, unfinishedJobOf } from "./last-occurrence.js";
-import type { LedQueuePartition } from "./led-partition.js";
-import { newestOccurrences, OccurrenceBacklog } from "./missed-occurrences.js";
+import { QuireError, toQuireError } from "../../../../base/errors.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import { NO_JOB_OPTIONS } from "../../../../base/queues/job-options.ts";
+import { nextOrObstacle } from "../../../../base/queues/recurrence.ts";
+import { AUTHORS_DENIED, describeHolder } from "../../../../base/queues/schedule-rules.ts";
+import { plainHeader } from "../../../../base/records/record-batch.ts";
+import { usesAppendTime } from "../../../../base/topics/topic-settings.ts";
+import type { ScheduleInfo } from "../../../cluster/queue-info.ts";
+import { EntryKind } from "../../../replica/replica-ports.ts";
+import type { HeldSchedule } from "../queues-port.ts";
+import type { PassScheduleStep } from "../state/scheduled-jobs.ts";
+import type { JobIntake } from "./job-intake.ts";
+import { askLastOccurrence, type LastOccurrence, type UnfinishedJob, unfinishedJobOf } from "./last-occurrence.ts";
+import type { LedQueuePartition } from "./led-partition.ts";
+import { newestOccurrences, OccurrenceBacklog } from "./missed-occurrences.ts";
 
 /**
  * By default, occurrences that were missed within this time are all appended late. Of older ones only the first is, to

@@ -1,9 +1,9 @@
-import { features, supports } from "../../../../base/feature-level.js";
-import { queueLimits } from "../../../../base/limits.js";
-import { type MarkPage, readPage } from "../state/marks.js";
-import { UNDELAYED_MARKS_MAX } from "../state/note-jobs.js";
-import type { QueueStep } from "../state/queue-steps.js";
-import type { LedQueuePartition } from "./led-partition.js";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import { type MarkPage, readPage } from "../state/marks.ts";
+import { UNDELAYED_MARKS_MAX } from "../state/note-jobs.ts";
+import type { QueueStep } from "../state/queue-steps.ts";
+import type { LedQueuePartition } from "./led-partition.ts";
 
 /** The number of pages of marks that one step examines, which takes a few milliseconds on every replica. */
 export const PAGES_PER_STEP = 16;

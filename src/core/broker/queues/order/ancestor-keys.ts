@@ -1,15 +1,15 @@
-import { toQuireError } from "../../../../base/errors.js";
-import type { Timer } from "../../../../base/ports.js";
-import { Backoff } from "../../../../base/retry.js";
-import { ancestorsOf } from "../../../../base/topics/growth.js";
-import type { Dispatcher } from "../dispatch/dispatcher.js";
-import type { KeyOrder } from "../dispatch/key-order.js";
-import type { Descendant } from "../state/order-steps.js";
-import { KeySet } from "./key-set.js";
-import { hasBegun } from "./key-states.js";
-import type { HeldKeysAnswer, HeldKeysRequest } from "./order-port.js";
-import type { ReadyTimes } from "./ready-times.js";
-import { relativeAt } from "./relative-at.js";
+import { toQuireError } from "../../../../base/errors.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import { Backoff } from "../../../../base/retry.ts";
+import { ancestorsOf } from "../../../../base/topics/growth.ts";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import type { KeyOrder } from "../dispatch/key-order.ts";
+import type { Descendant } from "../state/order-steps.ts";
+import { KeySet } from "./key-set.ts";
+import { hasBegun } from "./key-states.ts";
+import type { HeldKeysAnswer, HeldKeysRequest } from "./order-port.ts";
+import type { ReadyTimes } from "./ready-times.ts";
+import { relativeAt } from "./relative-at.ts";
 
 /** A job that is delayed for a month costs one request in this time. */
 const WAIT_MS = 30_000;

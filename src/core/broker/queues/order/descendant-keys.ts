@@ -1,14 +1,14 @@
-import type { Timer } from "../../../../base/ports.js";
-import type { Dispatcher } from "../dispatch/dispatcher.js";
-import type { JobFinder } from "../dispatch/job-finder.js";
-import type { KeyOrder } from "../dispatch/key-order.js";
-import type { Descendant } from "../state/order-steps.js";
-import { KeySet } from "./key-set.js";
-import { needsKey } from "./key-states.js";
-import { LateTurns } from "./late-turns.js";
-import type { HeldKeysAnswer, HeldKeysRequest, LateKey } from "./order-port.js";
-import type { ReadyTimes } from "./ready-times.js";
-import { relativeAt } from "./relative-at.js";
+import type { Timer } from "../../../../base/ports.ts";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import type { JobFinder } from "../dispatch/job-finder.ts";
+import type { KeyOrder } from "../dispatch/key-order.ts";
+import type { Descendant } from "../state/order-steps.ts";
+import { KeySet } from "./key-set.ts";
+import { needsKey } from "./key-states.ts";
+import { LateTurns } from "./late-turns.ts";
+import type { HeldKeysAnswer, HeldKeysRequest, LateKey } from "./order-port.ts";
+import type { ReadyTimes } from "./ready-times.ts";
+import { relativeAt } from "./relative-at.ts";
 
 /** An ancestor with more keys of one descendant holds all of them. */
 const HELD_KEYS_MAX = 50_000;

@@ -1,15 +1,15 @@
-import type { Timer } from "../../../../base/ports.js";
-import { ancestorsOf } from "../../../../base/topics/growth.js";
-import type { Dispatcher } from "../dispatch/dispatcher.js";
-import type { JobWaitlists } from "../dispatch/job-waitlists.js";
-import { notReady } from "../dispatch/not-ready.js";
-import type { QueueWait } from "../queues-port.js";
-import type { Descendant } from "../state/order-steps.js";
-import { AncestorKeys } from "./ancestor-keys.js";
-import { DescendantKeys, type DescendantKeysParts, type Found, hasPassedFence } from "./descendant-keys.js";
-import { hasBegun, needsKey } from "./key-states.js";
-import type { HeldKeysAnswer, HeldKeysRequest } from "./order-port.js";
-import { ReadyTimes } from "./ready-times.js";
+import type { Timer } from "../../../../base/ports.ts";
+import { ancestorsOf } from "../../../../base/topics/growth.ts";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import type { JobWaitlists } from "../dispatch/job-waitlists.ts";
+import { notReady } from "../dispatch/not-ready.ts";
+import type { QueueWait } from "../queues-port.ts";
+import type { Descendant } from "../state/order-steps.ts";
+import { AncestorKeys } from "./ancestor-keys.ts";
+import { DescendantKeys, type DescendantKeysParts, type Found, hasPassedFence } from "./descendant-keys.ts";
+import { hasBegun, needsKey } from "./key-states.ts";
+import type { HeldKeysAnswer, HeldKeysRequest } from "./order-port.ts";
+import { ReadyTimes } from "./ready-times.ts";
 
 /**
  * The pause between two looks. It grows with their work, which therefore takes a few percent of the time. Each look

@@ -1,13 +1,13 @@
-import { toRefusal } from "../../../../base/errors.js";
-import type { Timer } from "../../../../base/ports.js";
-import { Backoff } from "../../../../base/retry.js";
-import { ancestorsOf } from "../../../../base/topics/growth.js";
-import type { PartitionWait } from "../../../../base/topics/partition-wait.js";
-import type { Dispatcher } from "../dispatch/dispatcher.js";
-import { notReady } from "../dispatch/not-ready.js";
-import type { QueueWait } from "../queues-port.js";
-import type { DueJobs } from "./order-port.js";
-import { relativeAt } from "./relative-at.js";
+import { toRefusal } from "../../../../base/errors.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import { Backoff } from "../../../../base/retry.ts";
+import { ancestorsOf } from "../../../../base/topics/growth.ts";
+import type { PartitionWait } from "../../../../base/topics/partition-wait.ts";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import { notReady } from "../dispatch/not-ready.ts";
+import type { QueueWait } from "../queues-port.ts";
+import type { DueJobs } from "./order-port.ts";
+import { relativeAt } from "./relative-at.ts";
 
 const PAUSE_MS_MIN = 20;
 const PAUSE_MS_MAX = 500;

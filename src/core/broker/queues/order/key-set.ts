@@ -1,5 +1,5 @@
-import { zeroedBuffer } from "../../../../base/own-buffer.js";
-import { firstPosition } from "../../formats/first-position.js";
+import { zeroedBuffer } from "../../../../base/own-buffer.ts";
+import { firstPosition } from "../../formats/first-position.ts";
 
 /**
  * The hashes of some keys, or all keys. Immutable.

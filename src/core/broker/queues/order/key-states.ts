@@ -1,5 +1,5 @@
 /** What the jobs in `KeyOrder` mean for their keys. It also has jobs that were finished or postponed meanwhile. */
-import type { Dispatcher } from "../dispatch/dispatcher.js";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
 
 /**
  * Whether a job keeps its key until it is finished. A history from the source of a copy does not count, because the

@@ -1,7 +1,7 @@
-import type { Dispatcher } from "../dispatch/dispatcher.js";
-import { hasBegun } from "./key-states.js";
-import type { LateKey } from "./order-port.js";
-import type { ReadyTimes } from "./ready-times.js";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import { hasBegun } from "./key-states.ts";
+import type { LateKey } from "./order-port.ts";
+import type { ReadyTimes } from "./ready-times.ts";
 
 /** With more, an answer would be too large. The late jobs then take their keys at once. */
 const LATE_KEYS_MAX = 20_000;

@@ -1,4 +1,4 @@
-import type { Descendant } from "../state/order-steps.js";
+import type { Descendant } from "../state/order-steps.ts";
 
 /**
  * A descendant asks an ancestor which of its keys it must leave alone. Sets of keys are encoded as by `KeySet`.

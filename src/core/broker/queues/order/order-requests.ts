@@ -1,9 +1,9 @@
 /** Answers the requests of related partitions about an ordered group or a served queue. */
-import { QuireError } from "../../../../base/errors.js";
-import type { Dispatcher } from "../dispatch/dispatcher.js";
-import type { QueuePartition } from "../leader/queue-partition.js";
-import type { FencedOrder } from "./fenced-order.js";
-import type { DueJobs, DueJobsRequest, HasPassedRequest, HeldKeysAnswer, HeldKeysRequest } from "./order-port.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import type { QueuePartition } from "../leader/queue-partition.ts";
+import type { FencedOrder } from "./fenced-order.ts";
+import type { DueJobs, DueJobsRequest, HasPassedRequest, HeldKeysAnswer, HeldKeysRequest } from "./order-port.ts";
 
 export async function answerHeldKeys(led: QueuePartition, request: HeldKeysRequest): Promise<HeldKeysAnswer> {
   // A replaced leader does not know which keys its successor has taken.

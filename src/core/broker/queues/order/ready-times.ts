@@ -1,5 +1,5 @@
-import { firstPosition } from "../../formats/first-position.js";
-import type { Dispatcher } from "../dispatch/dispatcher.js";
+import { firstPosition } from "../../formats/first-position.ts";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
 
 /** More than the keys that an ancestor names. */
 const CACHED_MARKS_MAX = 100_000;

@@ -1,5 +1,5 @@
-import type { TopicPartition } from "../../../cluster/view.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
+import type { TopicPartition } from "../../../cluster/view.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
 
 /** Addresses another partition of the same topic, and not one of a later topic with its name. */
 export const relativeAt = (

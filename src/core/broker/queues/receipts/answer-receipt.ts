@@ -1,7 +1,7 @@
-import type { Dispatcher } from "../dispatch/dispatcher.js";
-import type { Receipt } from "../queues-port.js";
-import { termOfLease } from "../state/lease-id.js";
-import { deadlineAfter } from "./deadline-watch.js";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import type { Receipt } from "../queues-port.ts";
+import { termOfLease } from "../state/lease-id.ts";
+import { deadlineAfter } from "./deadline-watch.ts";
 
 /**
  * Returns the offsets for which the receipt came too late. A repeated receipt gets the same answer, until the job is

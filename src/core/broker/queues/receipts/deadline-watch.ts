@@ -1,9 +1,9 @@
-import { InFlightMap } from "../../../../base/algorithms/in-flight-map.js";
-import type { Expiring, Slot } from "../../partition/deadlines.js";
-import type { QueueServices } from "../queue-services.js";
-import type { Attempt } from "../queues-port.js";
-import type { GroupState } from "../state/group-state.js";
-import type { Deadline, LeaseDeadlines } from "../state/lease-deadlines.js";
+import { InFlightMap } from "../../../../base/algorithms/in-flight-map.ts";
+import type { Expiring, Slot } from "../../partition/deadlines.ts";
+import type { QueueServices } from "../queue-services.ts";
+import type { Attempt } from "../queues-port.ts";
+import type { GroupState } from "../state/group-state.ts";
+import type { Deadline, LeaseDeadlines } from "../state/lease-deadlines.ts";
 
 /**
  * A new leader adds this to every deadline. It covers the difference of the clocks, and acknowledgements that have

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
-import { RecentMap } from "../../../../base/algorithms/recent-map.js";
-import type { Clock } from "../../../../base/ports.js";
-import type { Attempt } from "../state/lease-deadlines.js";
+import { RecentMap } from "../../../../base/algorithms/recent-map.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import type { Attempt } from "../state/lease-deadlines.ts";
 
 /** A worker that asks for the jobs of a group with each call, and names the condition of its filter. */
 export interface Poller {

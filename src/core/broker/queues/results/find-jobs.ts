@@ -1,10 +1,10 @@
 /** Finds out what has become of jobs, without reading their records. */
-import { QuireError } from "../../../../base/errors.js";
-import type { Dispatcher } from "../dispatch/dispatcher.js";
-import { namesakesOf, uncommittedOwner } from "../ids/current-job.js";
-import type { FoundJob, JobName, PartitionRequest } from "../queues-port.js";
-import { hashesOf } from "../state/job-ids.js";
-import type { FinishedJob } from "./finished-page.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import { namesakesOf, uncommittedOwner } from "../ids/current-job.ts";
+import type { FoundJob, JobName, PartitionRequest } from "../queues-port.ts";
+import { hashesOf } from "../state/job-ids.ts";
+import type { FinishedJob } from "./finished-page.ts";
 
 const CONFIRM_MS_MAX = 2_000;
 

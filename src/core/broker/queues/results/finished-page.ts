@@ -1,8 +1,8 @@
-import { KIB } from "../../../../base/limits.js";
-import { ownCopy } from "../../../../base/own-buffer.js";
-import { JOB_OUTCOMES, type JobOutcome } from "../../../../base/queues/job-results.js";
-import { type PackedResults, viewOf } from "../../../../base/queues/packed-results.js";
-import { firstPosition } from "../../formats/first-position.js";
+import { KIB } from "../../../../base/limits.ts";
+import { ownCopy } from "../../../../base/own-buffer.ts";
+import { JOB_OUTCOMES, type JobOutcome } from "../../../../base/queues/job-results.ts";
+import { type PackedResults, viewOf } from "../../../../base/queues/packed-results.ts";
+import { firstPosition } from "../../formats/first-position.ts";
 
 /**
  * The two halves of the hash by which `JobIds` knows an id. Zeros for a job without one. Replicas never keep the text

@@ -1,12 +1,12 @@
-import { KIB } from "../../../../base/limits.js";
-import { ownCopy } from "../../../../base/own-buffer.js";
-import type { JobOutcome } from "../../../../base/queues/job-results.js";
-import { PackedResults } from "../../../../base/queues/packed-results.js";
-import type { ByteReader, PartsWriter } from "../../formats/bytes.js";
-import type { SettleStep } from "../state/queue-steps.js";
-import { UNTRIED } from "../state/tried-jobs.js";
-import { type FinishedJob, FinishedPage, type IdHashes, type NewFinishedJob, NO_ID } from "./finished-page.js";
-import type { Keeping } from "./finished-steps.js";
+import { KIB } from "../../../../base/limits.ts";
+import { ownCopy } from "../../../../base/own-buffer.ts";
+import type { JobOutcome } from "../../../../base/queues/job-results.ts";
+import { PackedResults } from "../../../../base/queues/packed-results.ts";
+import type { ByteReader, PartsWriter } from "../../formats/bytes.ts";
+import type { SettleStep } from "../state/queue-steps.ts";
+import { UNTRIED } from "../state/tried-jobs.ts";
+import { type FinishedJob, FinishedPage, type IdHashes, type NewFinishedJob, NO_ID } from "./finished-page.ts";
+import type { Keeping } from "./finished-steps.ts";
 
 /** What the stores of one partition share. */
 export interface StoreOwner {

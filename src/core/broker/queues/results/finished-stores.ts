@@ -1,11 +1,11 @@
-import { unreachable } from "../../../../base/assert.js";
-import { resultLimits } from "../../../../base/queues/job-results.js";
-import type { ByteReader, PartsWriter } from "../../formats/bytes.js";
-import type { GroupState } from "../state/group-state.js";
-import type { JobIds } from "../state/job-ids.js";
-import { type IdHashes, NO_ID } from "./finished-page.js";
-import type { FinishedStep } from "./finished-steps.js";
-import { FinishedStore, type StoreOwner } from "./finished-store.js";
+import { unreachable } from "../../../../base/assert.ts";
+import { resultLimits } from "../../../../base/queues/job-results.ts";
+import type { ByteReader, PartsWriter } from "../../formats/bytes.ts";
+import type { GroupState } from "../state/group-state.ts";
+import type { JobIds } from "../state/job-ids.ts";
+import { type IdHashes, NO_ID } from "./finished-page.ts";
+import type { FinishedStep } from "./finished-steps.ts";
+import { FinishedStore, type StoreOwner } from "./finished-store.ts";
 
 interface PartitionJobs {
   readonly groups: ReadonlyMap<number, GroupState>;

@@ -1,13 +1,13 @@
 /** Describes single jobs in any state. */
 
-import { QuireError } from "../../../../base/errors.js";
-import type { IndexedJob } from "../../formats/job-index.js";
-import type { Dispatcher } from "../dispatch/dispatcher.js";
-import { checkDecided } from "../ids/current-job.js";
-import { describeJob, PREVIEW_BYTES } from "../list-jobs.js";
-import type { JobDetails, JobName, JobState, ListedJob, PartitionRequest } from "../queues-port.js";
-import { isOnlyRescheduled } from "../state/tried-jobs.js";
-import { confirmLeader, findJob, keptJob } from "./find-jobs.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { IndexedJob } from "../../formats/job-index.ts";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import { checkDecided } from "../ids/current-job.ts";
+import { describeJob, PREVIEW_BYTES } from "../list-jobs.ts";
+import type { JobDetails, JobName, JobState, ListedJob, PartitionRequest } from "../queues-port.ts";
+import { isOnlyRescheduled } from "../state/tried-jobs.ts";
+import { confirmLeader, findJob, keptJob } from "./find-jobs.ts";
 
 /** @throws QuireError NOT_READY, also while it is unknown whether the transaction of the job commits */
 export async function inspectJob(dispatcher: Dispatcher, name: JobName): Promise<JobDetails | null> {

@@ -1,5 +1,5 @@
-import { resultLimits } from "../../../../base/queues/job-results.js";
-import type { OffsetSet } from "../../formats/offset-set.js";
+import { resultLimits } from "../../../../base/queues/job-results.ts";
+import type { OffsetSet } from "../../formats/offset-set.ts";
 
 export interface SavedStacks {
   readonly texts: readonly string[];

@@ -1,8 +1,8 @@
 /** Selects the finished jobs or dead letters of one partition for a list that begins with the newest. */
-import type { OffsetSet } from "../../formats/offset-set.js";
-import type { Dispatcher } from "../dispatch/dispatcher.js";
-import type { EndKey, PartitionRequest } from "../queues-port.js";
-import { droppedUntilMs } from "./find-jobs.js";
+import type { OffsetSet } from "../../formats/offset-set.ts";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import type { EndKey, PartitionRequest } from "../queues-port.ts";
+import { droppedUntilMs } from "./find-jobs.ts";
 
 type Request = PartitionRequest<"newest">;
 

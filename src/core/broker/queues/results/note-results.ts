@@ -1,9 +1,9 @@
 /** Notes in the state of a group how its jobs end. Deterministic. */
-import type { GroupState } from "../state/group-state.js";
-import type { DeadLetter, SettleStep } from "../state/queue-steps.js";
-import type { TriedJob } from "../state/tried-jobs.js";
-import { REFUSED } from "./finished-store.js";
-import { JobStacks } from "./job-stacks.js";
+import type { GroupState } from "../state/group-state.ts";
+import type { DeadLetter, SettleStep } from "../state/queue-steps.ts";
+import type { TriedJob } from "../state/tried-jobs.ts";
+import { REFUSED } from "./finished-store.ts";
+import { JobStacks } from "./job-stacks.ts";
 
 export function noteForgotten(group: GroupState, offset: number, { attempts, error }: DeadLetter): void {
   group.stacks?.set(offset, undefined);

@@ -1,6 +1,6 @@
-import { features, supports } from "../../../../base/feature-level.js";
-import type { Settlement } from "../queues-port.js";
-import type { SettleStep } from "../state/queue-steps.js";
+import { features, supports } from "../../../../base/feature-level.ts";
+import type { Settlement } from "../queues-port.ts";
+import type { SettleStep } from "../state/queue-steps.ts";
 
 type Reported<Results> = Pick<SettleStep, "error" | "stack"> & { readonly results?: Results };
 

@@ -1,9 +1,9 @@
-import { QuireError } from "../../../../base/errors.js";
-import { resultLimits } from "../../../../base/queues/job-results.js";
-import { keepingOf } from "../../../../base/queues/queue-settings.js";
-import type { DispatcherGroup } from "../dispatch/dispatcher-group.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { GroupState } from "../state/group-state.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { resultLimits } from "../../../../base/queues/job-results.ts";
+import { keepingOf } from "../../../../base/queues/queue-settings.ts";
+import type { DispatcherGroup } from "../dispatch/dispatcher-group.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { GroupState } from "../state/group-state.ts";
 
 export interface JobWaiter {
   /** Called once for each awaited job that has ended, possibly while an entry is applied. */

@@ -1,7 +1,7 @@
-import { onAbort } from "../../../../base/on-abort.js";
-import type { Clock, Timer } from "../../../../base/ports.js";
-import type { LocalQueue } from "../local-queue.js";
-import type { JobWaiter } from "./result-keeper.js";
+import { onAbort } from "../../../../base/on-abort.ts";
+import type { Clock, Timer } from "../../../../base/ports.ts";
+import type { LocalQueue } from "../local-queue.ts";
+import type { JobWaiter } from "./result-keeper.ts";
 
 export interface JobsWait {
   /** Each job occurs once. */

@@ -1,9 +1,9 @@
 /**
  * The effect of an `abandon` step. The leader calls `abandonedRanges` too, so that it writes no step without an effect.
  */
-import type { GroupState } from "./group-state.js";
-import type { Marks } from "./marks.js";
-import type { AbandonStep } from "./queue-steps.js";
+import type { GroupState } from "./group-state.ts";
+import type { Marks } from "./marks.ts";
+import type { AbandonStep } from "./queue-steps.ts";
 
 /**
  * Returns the ranges with jobs or dead letters that the step discards. Jobs that are not due stay, and so do dead

@@ -1,10 +1,10 @@
-import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import { queueLimits } from "../../../../base/limits.js";
-import { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { OffsetSet } from "../../formats/offset-set.js";
-import type { GroupState } from "./group-state.js";
-import type { GroupSteps, StepResult } from "./group-steps.js";
-import type { GroupStep } from "./queue-steps.js";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { OffsetSet } from "../../formats/offset-set.ts";
+import type { GroupState } from "./group-state.ts";
+import type { GroupSteps, StepResult } from "./group-steps.ts";
+import type { GroupStep } from "./queue-steps.ts";
 
 export interface SavedCancelledJobs {
   readonly changes: number;

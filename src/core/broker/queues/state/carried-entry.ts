@@ -5,8 +5,8 @@
  * whose positions count these records, and for each record its base timestamp, the time of its acceptance and its
  * bytes. An unreadable record has no bytes.
  */
-import { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { checkVersion, decodeJobIndex, encodeJobIndex, type IndexedJob } from "../../formats/job-index.js";
+import { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { checkVersion, decodeJobIndex, encodeJobIndex, type IndexedJob } from "../../formats/job-index.ts";
 
 export interface CarriedRecord {
   readonly offset: number;

@@ -1,4 +1,4 @@
-import { firstPosition } from "../../formats/first-position.js";
+import { firstPosition } from "../../formats/first-position.ts";
 
 /** A range of offsets whose needed records are in one entry of kind `carriedRecords`. */
 export interface CarriedPiece {

@@ -1,7 +1,7 @@
-import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { OffsetSet } from "../../formats/offset-set.js";
-import type { DeadLetter } from "./queue-steps.js";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.ts";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { OffsetSet } from "../../formats/offset-set.ts";
+import type { DeadLetter } from "./queue-steps.ts";
 
 /** The number of dead letters whose reason and error are kept, in addition to those that hold a key. */
 const DESCRIBED_MAX = 1_000;

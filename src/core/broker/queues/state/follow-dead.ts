@@ -1,6 +1,6 @@
-import type { GroupState } from "./group-state.js";
-import type { FollowDeadStep } from "./queue-steps.js";
-import { followsSource } from "./tried-jobs.js";
+import type { GroupState } from "./group-state.ts";
+import type { FollowDeadStep } from "./queue-steps.ts";
+import { followsSource } from "./tried-jobs.ts";
 
 /**
  * Changes nothing while workers use the group. A finished job never becomes a dead letter, because its record may be

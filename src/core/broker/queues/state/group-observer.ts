@@ -1,7 +1,7 @@
-import type { Finish } from "./group-state.js";
-import type { Lease } from "./lease.js";
-import type { Ending } from "./queue-steps.js";
-import type { TriedJob } from "./tried-jobs.js";
+import type { Finish } from "./group-state.ts";
+import type { Lease } from "./lease.ts";
+import type { Ending } from "./queue-steps.ts";
+import type { TriedJob } from "./tried-jobs.ts";
 
 /**
  * Tells the leader what the steps have changed. Its methods are called while an entry is applied, so they must not

@@ -1,15 +1,15 @@
-import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import { queueLimits } from "../../../../base/limits.js";
-import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { OffsetSet } from "../../formats/offset-set.js";
-import type { FinishedStore } from "../results/finished-store.js";
-import { JobStacks, type SavedStacks } from "../results/job-stacks.js";
-import { TenantState } from "../tenants/tenant-state.js";
-import { DeadLetters, JOB_BYTES } from "./dead-letters.js";
-import { Lease, type SavedLease } from "./lease.js";
-import type { Descendant } from "./order-steps.js";
-import { type SavedServedGroup, ServedGroupState } from "./served-group-state.js";
-import { type TriedJob, TriedJobs } from "./tried-jobs.js";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { OffsetSet } from "../../formats/offset-set.ts";
+import type { FinishedStore } from "../results/finished-store.ts";
+import { JobStacks, type SavedStacks } from "../results/job-stacks.ts";
+import { TenantState } from "../tenants/tenant-state.ts";
+import { DeadLetters, JOB_BYTES } from "./dead-letters.ts";
+import { Lease, type SavedLease } from "./lease.ts";
+import type { Descendant } from "./order-steps.ts";
+import { type SavedServedGroup, ServedGroupState } from "./served-group-state.ts";
+import { type TriedJob, TriedJobs } from "./tried-jobs.ts";
 
 /** The ways in which a job is finished. */
 export type Finish = "done" | "deadLettered" | "expired" | "cancelled" | "duplicate" | "discarded" | "skipped";

@@ -1,19 +1,19 @@
 /** Applies steps to the state of one group. Deterministic. */
 
-import { unreachable } from "../../../../base/assert.js";
-import { backupLimits } from "../../../../base/limits.js";
-import type { OffsetSet } from "../../formats/offset-set.js";
-import { noteForgotten, noteSettlement } from "../results/note-results.js";
-import { followDead } from "./follow-dead.js";
-import { forEachRun } from "./for-each-run.js";
-import type { GroupObserver } from "./group-observer.js";
-import type { Finish, GroupState } from "./group-state.js";
-import { Lease, someJobs } from "./lease.js";
-import { termOfLease } from "./lease-id.js";
-import { applyOrderStep } from "./order-steps.js";
-import type { FinishedJobs, FollowAttemptsStep, GrantStep, GroupStep, SettleStep } from "./queue-steps.js";
-import { skipFiltered } from "./skip-filtered.js";
-import { followsSource, type TriedJob, UNTRIED } from "./tried-jobs.js";
+import { unreachable } from "../../../../base/assert.ts";
+import { backupLimits } from "../../../../base/limits.ts";
+import type { OffsetSet } from "../../formats/offset-set.ts";
+import { noteForgotten, noteSettlement } from "../results/note-results.ts";
+import { followDead } from "./follow-dead.ts";
+import { forEachRun } from "./for-each-run.ts";
+import type { GroupObserver } from "./group-observer.ts";
+import type { Finish, GroupState } from "./group-state.ts";
+import { Lease, someJobs } from "./lease.ts";
+import { termOfLease } from "./lease-id.ts";
+import { applyOrderStep } from "./order-steps.ts";
+import type { FinishedJobs, FollowAttemptsStep, GrantStep, GroupStep, SettleStep } from "./queue-steps.ts";
+import { skipFiltered } from "./skip-filtered.ts";
+import { followsSource, type TriedJob, UNTRIED } from "./tried-jobs.ts";
 
 export interface StepContext {
   /** The term, the cluster time and the next offset at the entry. */

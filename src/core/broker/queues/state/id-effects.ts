@@ -1,10 +1,10 @@
-import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import { queueLimits } from "../../../../base/limits.js";
-import { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import type { IndexedJob } from "../../formats/job-index.js";
-import { OffsetSet } from "../../formats/offset-set.js";
-import type { Places } from "../ids/places.js";
-import type { GroupState } from "./group-state.js";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import type { IndexedJob } from "../../formats/job-index.ts";
+import { OffsetSet } from "../../formats/offset-set.ts";
+import type { Places } from "../ids/places.ts";
+import type { GroupState } from "./group-state.ts";
 
 /** What a record with a job id does to the groups. */
 export type IdEffect = Pick<IndexedJob, "replaces" | "skippedBy" | "replacesInherited">;

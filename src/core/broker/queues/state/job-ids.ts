@@ -1,8 +1,8 @@
 import { hash } from "node:crypto";
-import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import { ownCopy, zeroedBuffer } from "../../../../base/own-buffer.js";
-import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { firstPosition } from "../../formats/first-position.js";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.ts";
+import { ownCopy, zeroedBuffer } from "../../../../base/own-buffer.ts";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { firstPosition } from "../../formats/first-position.ts";
 
 /** A row has two hashes of 4 bytes, the offset in 6 bytes, and the end of the deduplication in 6 bytes. */
 const ROW_BYTES = 20;

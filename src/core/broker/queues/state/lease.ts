@@ -1,7 +1,7 @@
-import { fromDifferences, toDifferences } from "../../formats/bytes.js";
-import type { TenantState } from "../tenants/tenant-state.js";
-import type { Deadline, LeaseDeadlines } from "./lease-deadlines.js";
-import type { OwnRetries } from "./own-retries.js";
+import { fromDifferences, toDifferences } from "../../formats/bytes.ts";
+import type { TenantState } from "../tenants/tenant-state.ts";
+import type { Deadline, LeaseDeadlines } from "./lease-deadlines.ts";
+import type { OwnRetries } from "./own-retries.ts";
 
 export interface LeaseTerms {
   readonly id: number;

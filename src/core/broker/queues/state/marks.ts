@@ -1,8 +1,8 @@
-import { ownCopy } from "../../../../base/own-buffer.js";
-import { demotionIn, type FinePriority, finePriority, priorityIn } from "../../../../base/queues/fine-priority.js";
-import { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { firstPosition } from "../../formats/first-position.js";
-import { OffsetSet } from "../../formats/offset-set.js";
+import { ownCopy } from "../../../../base/own-buffer.ts";
+import { demotionIn, type FinePriority, finePriority, priorityIn } from "../../../../base/queues/fine-priority.ts";
+import { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { firstPosition } from "../../formats/first-position.ts";
+import { OffsetSet } from "../../formats/offset-set.ts";
 
 /**
  * What a leader must know about a record with a delay, a priority or an expiry, without reading the log. 0 means that a

@@ -1,14 +1,14 @@
-import { queueLimits } from "../../../../base/limits.js";
-import { finePriority } from "../../../../base/queues/fine-priority.js";
-import type { Frame } from "../../../../base/records/frame.js";
-import type { IndexedJob } from "../../formats/job-index.js";
-import type { FlowEntries } from "../flows/flow-entries.js";
-import type { GroupObserver } from "./group-observer.js";
-import type { GroupState } from "./group-state.js";
-import { GroupSteps } from "./group-steps.js";
-import type { IdEffect, IdEffects } from "./id-effects.js";
-import type { JobIds } from "./job-ids.js";
-import type { Mark, Marks } from "./marks.js";
+import { queueLimits } from "../../../../base/limits.ts";
+import { finePriority } from "../../../../base/queues/fine-priority.ts";
+import type { Frame } from "../../../../base/records/frame.ts";
+import type { IndexedJob } from "../../formats/job-index.ts";
+import type { FlowEntries } from "../flows/flow-entries.ts";
+import type { GroupObserver } from "./group-observer.ts";
+import type { GroupState } from "./group-state.ts";
+import { GroupSteps } from "./group-steps.ts";
+import type { IdEffect, IdEffects } from "./id-effects.ts";
+import type { JobIds } from "./job-ids.ts";
+import type { Mark, Marks } from "./marks.ts";
 
 /**
  * With this many marks, only delayed records get one. A leader finds the priority and the expiry of other records when

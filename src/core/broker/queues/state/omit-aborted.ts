@@ -1,5 +1,5 @@
-import type { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
-import type { GroupState } from "./group-state.js";
+import type { AbortedOffsets } from "../../transactions/participant/aborted-offsets.ts";
+import type { GroupState } from "./group-state.ts";
 
 /** Removes the aborted records and the gaps of a copy from a new group. */
 export function omitAborted(

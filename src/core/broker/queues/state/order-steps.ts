@@ -1,4 +1,4 @@
-import type { GroupState } from "./group-state.js";
+import type { GroupState } from "./group-state.ts";
 
 /** A partition that has some keys of this one now: those whose hash modulo `divisor` is its number. */
 export interface Descendant {

@@ -1,5 +1,5 @@
-import type { QueueSettings } from "../../../../base/queues/queue-settings.js";
-import type { IndexedJob } from "../../formats/job-index.js";
+import type { QueueSettings } from "../../../../base/queues/queue-settings.ts";
+import type { IndexedJob } from "../../formats/job-index.ts";
 
 /**
  * The jobs of a lease that have the same retries of their own; 0 stands for the setting of the group. Each grant takes

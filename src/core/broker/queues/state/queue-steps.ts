@@ -10,20 +10,20 @@
  * because large numbers and base64 are slow.
  */
 
-import { features, supports } from "../../../../base/feature-level.js";
-import type { JobResults } from "../../../../base/queues/job-results.js";
-import { ByteReader, ByteWriter, fromDifferences, toDifferences } from "../../formats/bytes.js";
-import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
-import { checkVersion } from "../../formats/job-index.js";
-import type { BacklogStep, FlowStep, ImportFlowsStep, NameGroupStep } from "../flows/flow-steps.js";
-import type { FinishedStep } from "../results/finished-steps.js";
-import type { TenantStep } from "../tenants/tenant-state.js";
-import type { DeadlineStep, LeaseDeadlines } from "./lease-deadlines.js";
-import type { OrderStep } from "./order-steps.js";
-import type { OwnRetries } from "./own-retries.js";
-import type { PassScheduleStep } from "./scheduled-jobs.js";
-import type { ServedStep } from "./served-group-state.js";
-import { hasColumn, readColumn, writeColumn } from "./step-columns.js";
+import { features, supports } from "../../../../base/feature-level.ts";
+import type { JobResults } from "../../../../base/queues/job-results.ts";
+import { ByteReader, ByteWriter, fromDifferences, toDifferences } from "../../formats/bytes.ts";
+import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.ts";
+import { checkVersion } from "../../formats/job-index.ts";
+import type { BacklogStep, FlowStep, ImportFlowsStep, NameGroupStep } from "../flows/flow-steps.ts";
+import type { FinishedStep } from "../results/finished-steps.ts";
+import type { TenantStep } from "../tenants/tenant-state.ts";
+import type { DeadlineStep, LeaseDeadlines } from "./lease-deadlines.ts";
+import type { OrderStep } from "./order-steps.ts";
+import type { OwnRetries } from "./own-retries.ts";
+import type { PassScheduleStep } from "./scheduled-jobs.ts";
+import type { ServedStep } from "./served-group-state.ts";
+import { hasColumn, readColumn, writeColumn } from "./step-columns.ts";
 
 /** Only the group of a served queue uses the last two. */
 export const DEAD_REASONS = [

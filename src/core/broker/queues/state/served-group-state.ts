@@ -1,5 +1,5 @@
-import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import { unreachable } from "../../../../base/assert.js";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.ts";
+import { unreachable } from "../../../../base/assert.ts";
 
 export interface ConsumerTerms {
   readonly priority: number;

@@ -1,6 +1,6 @@
-import { forEachRange } from "./for-each-run.js";
-import type { GroupState } from "./group-state.js";
-import type { FilterStep } from "./queue-steps.js";
+import { forEachRange } from "./for-each-run.ts";
+import type { GroupState } from "./group-state.ts";
+import type { FilterStep } from "./queue-steps.ts";
 
 /** The effect of a `filter` step. A job that a worker has got stays, because it has matched the filter of its time. */
 export function skipFiltered(group: GroupState, { version, before, offsets }: FilterStep, nextOffset: number): void {

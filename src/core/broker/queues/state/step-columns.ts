@@ -3,9 +3,9 @@
  * such a field then has only the number of its items. The columns follow in the order of their steps (`bytes.ts`):
  * tenants as the bytes of little-endian doubles, and results as the length of each, then the bytes of all.
  */
-import { PackedResults } from "../../../../base/queues/packed-results.js";
-import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { corruptEntry } from "../../formats/corrupt-entry.js";
+import { PackedResults } from "../../../../base/queues/packed-results.ts";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { corruptEntry } from "../../formats/corrupt-entry.ts";
 
 interface WithColumns {
   readonly kind: string;

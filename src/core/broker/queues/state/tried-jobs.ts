@@ -1,7 +1,7 @@
-import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { JOB_BYTES } from "./dead-letters.js";
-import type { DeadReason } from "./queue-steps.js";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.ts";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { JOB_BYTES } from "./dead-letters.ts";
+import type { DeadReason } from "./queue-steps.ts";
 
 /** The history of an unfinished job. A job in its first attempt has none. */
 export interface TriedJob {

@@ -1,10 +1,10 @@
-import { hasTenantLimits } from "../../../../base/queues/queue-settings.js";
-import { tenantLimitsOf } from "../../../../base/queues/tenant-limits.js";
-import type { JobLoader } from "../dispatch/job-loader.js";
-import type { UnfitJobs } from "../dispatch/unfit-jobs.js";
-import { type GateOwner, TenantGate } from "./tenant-gate.js";
-import { intervalOf } from "./tenant-rates.js";
-import { SWEPT_MAX } from "./tenant-state.js";
+import { hasTenantLimits } from "../../../../base/queues/queue-settings.ts";
+import { tenantLimitsOf } from "../../../../base/queues/tenant-limits.ts";
+import type { JobLoader } from "../dispatch/job-loader.ts";
+import type { UnfitJobs } from "../dispatch/unfit-jobs.ts";
+import { type GateOwner, TenantGate } from "./tenant-gate.ts";
+import { intervalOf } from "./tenant-rates.ts";
+import { SWEPT_MAX } from "./tenant-state.ts";
 
 const SWEEP_TICKS = 10;
 

@@ -1,6 +1,6 @@
 /** The messages between the partitions of a group and its `TenantAllocator`. From feature level 9 on. */
-import type { TenantLimits } from "../../../../base/queues/tenant-limits.js";
-import { ByteReader, ByteWriter } from "../../formats/bytes.js";
+import type { TenantLimits } from "../../../../base/queues/tenant-limits.ts";
+import { ByteReader, ByteWriter } from "../../formats/bytes.ts";
 
 /**
  * Rows of numbers in base64, because JSON takes several times as long for the ids of tenants. They are doubles, or,

@@ -1,4 +1,4 @@
-import { NO_ROW, type TenantTable } from "./tenant-table.js";
+import { NO_ROW, type TenantTable } from "./tenant-table.ts";
 
 /**
  * The first columns of a table whose rows take turns. `passed` counts the turns since a row's own, and `outranked`

@@ -1,8 +1,8 @@
-import { Fifo } from "../../../../base/algorithms/fifo.js";
-import type { Clock } from "../../../../base/ports.js";
-import type { TenantLimits } from "../../../../base/queues/tenant-limits.js";
-import { FORGOTTEN_MS } from "../limit-allocator.js";
-import { ALLOCATION_MS } from "../limit-requester.js";
+import { Fifo } from "../../../../base/algorithms/fifo.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import type { TenantLimits } from "../../../../base/queues/tenant-limits.ts";
+import { FORGOTTEN_MS } from "../limit-allocator.ts";
+import { ALLOCATION_MS } from "../limit-requester.ts";
 import {
   packRows,
   RECALL,
@@ -11,10 +11,10 @@ import {
   signatureOf,
   type TenantAnswer,
   type TenantReport,
-} from "./permit-messages.js";
-import { Turn, takeOnlyTurn, takeTurn } from "./take-turn.js";
-import { TenantRates } from "./tenant-rates.js";
-import { NO_ROW, TenantTable } from "./tenant-table.js";
+} from "./permit-messages.ts";
+import { Turn, takeOnlyTurn, takeTurn } from "./take-turn.ts";
+import { TenantRates } from "./tenant-rates.ts";
+import { NO_ROW, TenantTable } from "./tenant-table.ts";
 
 /**
  * What one partition has and wants of one tenant. `offered` permits wait for the partition's next report. `account` is

@@ -1,13 +1,13 @@
-import { NO_FLOAT64S } from "../../../../base/empty-arrays.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { queueLimits } from "../../../../base/limits.js";
-import { type TenantLimits, tenantLimitsOf } from "../../../../base/queues/tenant-limits.js";
-import type { DispatcherGroup } from "../dispatch/dispatcher-group.js";
-import type { JobLoader } from "../dispatch/job-loader.js";
-import type { UnfitJobs } from "../dispatch/unfit-jobs.js";
-import { type JobBatch, withRecord } from "../leader/job-batch.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { GroupState } from "../state/group-state.js";
+import { NO_FLOAT64S } from "../../../../base/empty-arrays.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import { type TenantLimits, tenantLimitsOf } from "../../../../base/queues/tenant-limits.ts";
+import type { DispatcherGroup } from "../dispatch/dispatcher-group.ts";
+import type { JobLoader } from "../dispatch/job-loader.ts";
+import type { UnfitJobs } from "../dispatch/unfit-jobs.ts";
+import { type JobBatch, withRecord } from "../leader/job-batch.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import type { GroupState } from "../state/group-state.ts";
 import {
   packRows,
   packShortRows,
@@ -16,13 +16,13 @@ import {
   signatureOf,
   type TenantAnswer,
   type TenantReport,
-} from "./permit-messages.js";
-import { tenantOfKey } from "./tenant-id.js";
-import { Count, TenantLedger } from "./tenant-ledger.js";
-import { BURST_MS, intervalOf, mayReportStartsLate } from "./tenant-rates.js";
-import type { TenantObserver, TenantState } from "./tenant-state.js";
-import { tenantTime } from "./tenant-steps.js";
-import { DEMAND_MAX, type Identity, TenantWaitlists, WINDOW } from "./tenant-waitlists.js";
+} from "./permit-messages.ts";
+import { tenantOfKey } from "./tenant-id.ts";
+import { Count, TenantLedger } from "./tenant-ledger.ts";
+import { BURST_MS, intervalOf, mayReportStartsLate } from "./tenant-rates.ts";
+import type { TenantObserver, TenantState } from "./tenant-state.ts";
+import { tenantTime } from "./tenant-steps.ts";
+import { DEMAND_MAX, type Identity, TenantWaitlists, WINDOW } from "./tenant-waitlists.ts";
 
 export interface GateOwner {
   readonly partition: LedQueuePartition;

@@ -9,12 +9,12 @@
  * has the check for every job that names a tenant, because a group may get limits later.
  */
 
-import { murmur2 } from "../../../../base/algorithms/murmur2.js";
-import { queueLimits } from "../../../../base/limits.js";
-import { zeroedBuffer } from "../../../../base/own-buffer.js";
-import { writeShortText } from "../../../../base/text/short-text.js";
-import type { IndexedJob } from "../../formats/job-index.js";
-import { keyHash, type RecordCodec } from "../../formats/record-codec.js";
+import { murmur2 } from "../../../../base/algorithms/murmur2.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import { zeroedBuffer } from "../../../../base/own-buffer.ts";
+import { writeShortText } from "../../../../base/text/short-text.ts";
+import type { IndexedJob } from "../../formats/job-index.ts";
+import { keyHash, type RecordCodec } from "../../formats/record-codec.ts";
 
 /**
  * The tenant of all jobs that have neither a tenant nor a key, so that a forgotten option slows jobs down instead of

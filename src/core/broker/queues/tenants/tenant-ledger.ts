@@ -1,5 +1,5 @@
-import { Fifo } from "../../../../base/algorithms/fifo.js";
-import { TenantTable } from "./tenant-table.js";
+import { Fifo } from "../../../../base/algorithms/fifo.ts";
+import { TenantTable } from "./tenant-table.ts";
 
 /**
  * A permit becomes `granting` when its job is picked, and `running` when the lease is applied. `starts` are not

@@ -1,6 +1,6 @@
-import { TimeHeap } from "../../../../base/algorithms/time-heap.js";
-import type { TenantLimits } from "../../../../base/queues/tenant-limits.js";
-import { NO_ROW, TenantTable } from "./tenant-table.js";
+import { TimeHeap } from "../../../../base/algorithms/time-heap.ts";
+import type { TenantLimits } from "../../../../base/queues/tenant-limits.ts";
+import { NO_ROW, TenantTable } from "./tenant-table.ts";
 
 /**
  * The starts of this time may happen at once. A start that is late by no more than this does not delay the following

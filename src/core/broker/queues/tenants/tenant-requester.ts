@@ -1,9 +1,9 @@
-import type { Timer } from "../../../../base/ports.js";
-import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
-import { ALLOCATION_MS } from "../limit-requester.js";
-import type { QueueServices } from "../queue-services.js";
-import { roomFor, type TenantAnswer, type TenantReport } from "./permit-messages.js";
-import type { TenantGate } from "./tenant-gate.js";
+import type { Timer } from "../../../../base/ports.ts";
+import type { QueueGroupInfo } from "../../../cluster/queue-info.ts";
+import { ALLOCATION_MS } from "../limit-requester.ts";
+import type { QueueServices } from "../queue-services.ts";
+import { roomFor, type TenantAnswer, type TenantReport } from "./permit-messages.ts";
+import type { TenantGate } from "./tenant-gate.ts";
 
 /** The pauses before a request: with news, while permits keep coming, while jobs wait for some, and otherwise. */
 const PauseMs = { news: 1, served: 5, waiting: 25, idle: 1_000 } as const;

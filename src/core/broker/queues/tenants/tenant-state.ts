@@ -1,6 +1,6 @@
-import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { readRows } from "./permit-messages.js";
-import { NO_ROW, TenantTable } from "./tenant-table.js";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { readRows } from "./permit-messages.ts";
+import { NO_ROW, TenantTable } from "./tenant-table.ts";
 
 /** From feature level 9 on. */
 export type TenantStep =

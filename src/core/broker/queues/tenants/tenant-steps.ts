@@ -1,14 +1,14 @@
 /** Chooses and writes what the replicated state keeps about tenants. */
-import { QuireError } from "../../../../base/errors.js";
-import { queueLimits } from "../../../../base/limits.js";
-import { hasTenantLimits } from "../../../../base/queues/queue-settings.js";
-import { tenantLimitsOf } from "../../../../base/queues/tenant-limits.js";
-import type { DispatcherGroup } from "../dispatch/dispatcher-group.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import { type QueueServices, timeUnknown } from "../queue-services.js";
-import type { Settlement, Verdict } from "../queues-port.js";
-import type { GroupState } from "../state/group-state.js";
-import { BURST_MS, intervalOf } from "./tenant-rates.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import { hasTenantLimits } from "../../../../base/queues/queue-settings.ts";
+import { tenantLimitsOf } from "../../../../base/queues/tenant-limits.ts";
+import type { DispatcherGroup } from "../dispatch/dispatcher-group.ts";
+import type { LedQueuePartition } from "../leader/led-partition.ts";
+import { type QueueServices, timeUnknown } from "../queue-services.ts";
+import type { Settlement, Verdict } from "../queues-port.ts";
+import type { GroupState } from "../state/group-state.ts";
+import { BURST_MS, intervalOf } from "./tenant-rates.ts";
 
 interface LedGroup {
   readonly partition: LedQueuePartition;

@@ -1,4 +1,4 @@
-import { NO_FLOAT64S, NO_INT32S } from "../../../../base/empty-arrays.js";
+import { NO_FLOAT64S, NO_INT32S } from "../../../../base/empty-arrays.ts";
 
 export const NO_ROW = -1;
 const CAPACITY_MIN = 16;

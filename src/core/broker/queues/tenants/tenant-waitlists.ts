@@ -1,13 +1,13 @@
-import { NO_FLOAT64S } from "../../../../base/empty-arrays.js";
-import { queueLimits } from "../../../../base/limits.js";
-import { highestOf, type PrioritySet } from "../../../../base/queues/priority-share.js";
-import { OffsetSet } from "../../formats/offset-set.js";
-import { EMPTY, filled } from "../dispatch/job-slots.js";
-import { JobWaitlists, TRIED } from "../dispatch/job-waitlists.js";
-import { Turn, takeTurn } from "./take-turn.js";
-import { hashOfTenant } from "./tenant-id.js";
-import { Count, type TenantLedger } from "./tenant-ledger.js";
-import { NO_ROW, TenantTable } from "./tenant-table.js";
+import { NO_FLOAT64S } from "../../../../base/empty-arrays.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import { highestOf, type PrioritySet } from "../../../../base/queues/priority-share.ts";
+import { OffsetSet } from "../../formats/offset-set.ts";
+import { EMPTY, filled } from "../dispatch/job-slots.ts";
+import { JobWaitlists, TRIED } from "../dispatch/job-waitlists.ts";
+import { Turn, takeTurn } from "./take-turn.ts";
+import { hashOfTenant } from "./tenant-id.ts";
+import { Count, type TenantLedger } from "./tenant-ledger.ts";
+import { NO_ROW, TenantTable } from "./tenant-table.ts";
 
 /**
  * The jobs of a tenant with one `rank`: twice the priority, plus 1 for jobs with a history. `held` jobs wait for a

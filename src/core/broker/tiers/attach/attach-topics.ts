@@ -1,24 +1,24 @@
-import { Slots, withSlot } from "../../../../base/algorithms/slots.js";
-import { QuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { StoreFailures } from "../../../../base/store-failures.js";
-import { fencesWithin, WITHOUT_FENCES } from "../../../../base/topics/growth-steps.js";
-import { majority } from "../../../../base/topics/quorum-settings.js";
+import { Slots, withSlot } from "../../../../base/algorithms/slots.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { StoreFailures } from "../../../../base/store-failures.ts";
+import { fencesWithin, WITHOUT_FENCES } from "../../../../base/topics/growth-steps.ts";
+import { majority } from "../../../../base/topics/quorum-settings.ts";
 import type {
   AttachedPartition,
   AttachRequest,
   AttachResult,
   StoreAdmin,
   StoreContents,
-} from "../../../../base/topics/stored-topics.js";
-import type { Manifest } from "../objects/manifest.js";
-import { partitionFolder } from "../objects/object-names.js";
-import type { Claimant } from "../owner/claimant.js";
-import { listClaims, type OwnerServices, standingOf } from "../owner/claims.js";
-import { isOfSuccessor, refuseOutdatedTopics } from "../owner/outdated-topics.js";
-import { expiryWarning } from "./expiry-warning.js";
-import { type FoundManifest, listPublished, newestManifest } from "./find-manifests.js";
-import { seedOf } from "./seed.js";
+} from "../../../../base/topics/stored-topics.ts";
+import type { Manifest } from "../objects/manifest.ts";
+import { partitionFolder } from "../objects/object-names.ts";
+import type { Claimant } from "../owner/claimant.ts";
+import { listClaims, type OwnerServices, standingOf } from "../owner/claims.ts";
+import { isOfSuccessor, refuseOutdatedTopics } from "../owner/outdated-topics.ts";
+import { expiryWarning } from "./expiry-warning.ts";
+import { type FoundManifest, listPublished, newestManifest } from "./find-manifests.ts";
+import { seedOf } from "./seed.ts";
 
 const TOPICS_PER_PAGE = 500;
 const READS_AT_ONCE = 32;

@@ -1,14 +1,14 @@
-import { formatDuration } from "../../../../base/text/exact-units.js";
-import { formatBytes } from "../../../../base/text/format.js";
-import { hasRetention } from "../../../../base/topics/cleanup.js";
-import type { AttachedPartition } from "../../../../base/topics/stored-topics.js";
-import { ChunkDirectory } from "../../compaction/chunk-directory.js";
-import { expiredThrough } from "../../retention/retention.js";
-import type { Manifest } from "../objects/manifest.js";
-import { partitionFolder } from "../objects/object-names.js";
-import { DamagedPart, Pages } from "../objects/pages.js";
-import type { OwnerServices } from "../owner/claims.js";
-import type { StoredPart } from "../state/stored-part.js";
+import { formatDuration } from "../../../../base/text/exact-units.ts";
+import { formatBytes } from "../../../../base/text/format.ts";
+import { hasRetention } from "../../../../base/topics/cleanup.ts";
+import type { AttachedPartition } from "../../../../base/topics/stored-topics.ts";
+import { ChunkDirectory } from "../../compaction/chunk-directory.ts";
+import { expiredThrough } from "../../retention/retention.ts";
+import type { Manifest } from "../objects/manifest.ts";
+import { partitionFolder } from "../objects/object-names.ts";
+import { DamagedPart, Pages } from "../objects/pages.ts";
+import type { OwnerServices } from "../owner/claims.ts";
+import type { StoredPart } from "../state/stored-part.ts";
 
 /**
  * Says which records retention deletes as soon as a partition is attached as part of `topic`. Empty if it deletes none.

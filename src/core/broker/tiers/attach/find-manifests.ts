@@ -1,6 +1,6 @@
-import { QuireError } from "../../../../base/errors.js";
-import { namesIn } from "../objects/list-names.js";
-import { decodeManifest, type Manifest } from "../objects/manifest.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { namesIn } from "../objects/list-names.ts";
+import { decodeManifest, type Manifest } from "../objects/manifest.ts";
 import {
   compareWrites,
   DELETED_FOLDER,
@@ -10,8 +10,8 @@ import {
   type ObjectName,
   parseName,
   partitionFolder,
-} from "../objects/object-names.js";
-import type { TierStore } from "../tiers-port.js";
+} from "../objects/object-names.ts";
+import type { TierStore } from "../tiers-port.ts";
 
 const LISTINGS_MAX = 8;
 

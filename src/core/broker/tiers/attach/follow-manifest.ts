@@ -1,9 +1,9 @@
 /** Steps for a log whose objects another log has gone on to delete. */
-import { offset } from "../../../../base/ids.js";
-import { EntryKind } from "../../../replica/replica-ports.js";
-import { encodeTrimEntry } from "../../formats/trim-entry.js";
-import type { StoredPart } from "../state/stored-part.js";
-import type { TieredPartition } from "../upload/tier-services.js";
+import { offset } from "../../../../base/ids.ts";
+import { EntryKind } from "../../../replica/replica-ports.ts";
+import { encodeTrimEntry } from "../../formats/trim-entry.ts";
+import type { StoredPart } from "../state/stored-part.ts";
+import type { TieredPartition } from "../upload/tier-services.ts";
 
 export function trimBefore({ replica }: TieredPartition, before: number): Promise<void> {
   const entry = { kind: EntryKind.trim, body: encodeTrimEntry(offset(before)) };

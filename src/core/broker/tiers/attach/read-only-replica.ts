@@ -1,10 +1,10 @@
-import { QuireError } from "../../../../base/errors.js";
-import { isNeeded, needsOf } from "../state/needs.js";
-import { RetriedTask } from "../upload/retried-task.js";
-import { TermWriter } from "../upload/term-writer.js";
-import type { TieredPartition } from "../upload/tier-services.js";
-import { newestManifest } from "./find-manifests.js";
-import { partsThrough, trimBefore } from "./follow-manifest.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { isNeeded, needsOf } from "../state/needs.ts";
+import { RetriedTask } from "../upload/retried-task.ts";
+import { TermWriter } from "../upload/term-writer.ts";
+import type { TieredPartition } from "../upload/tier-services.ts";
+import { newestManifest } from "./find-manifests.ts";
+import { partsThrough, trimBefore } from "./follow-manifest.ts";
 
 /**
  * A replica of a read-only topic. Its leader follows the owner's retention, which deletes objects, and also pages whose

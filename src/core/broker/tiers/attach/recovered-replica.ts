@@ -1,17 +1,17 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { ChunkDirectory } from "../../compaction/chunk-directory.js";
-import { findState } from "../../partition/partition-state.js";
-import { compareWrites, nameOf, parseName } from "../objects/object-names.js";
-import { DamagedPart } from "../objects/pages.js";
-import { isNeeded, localStartOf, needsOf } from "../state/needs.js";
-import type { StoredPart } from "../state/stored-part.js";
-import { TierState } from "../state/tier-state.js";
-import type { TierReport } from "../tiers-port.js";
-import { RetriedTask } from "../upload/retried-task.js";
-import { TermWriter } from "../upload/term-writer.js";
-import type { TieredPartition } from "../upload/tier-services.js";
-import { newestManifest } from "./find-manifests.js";
-import { partsThrough, trimBefore } from "./follow-manifest.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { ChunkDirectory } from "../../compaction/chunk-directory.ts";
+import { findState } from "../../partition/partition-state.ts";
+import { compareWrites, nameOf, parseName } from "../objects/object-names.ts";
+import { DamagedPart } from "../objects/pages.ts";
+import { isNeeded, localStartOf, needsOf } from "../state/needs.ts";
+import type { StoredPart } from "../state/stored-part.ts";
+import { TierState } from "../state/tier-state.ts";
+import type { TierReport } from "../tiers-port.ts";
+import { RetriedTask } from "../upload/retried-task.ts";
+import { TermWriter } from "../upload/term-writer.ts";
+import type { TieredPartition } from "../upload/tier-services.ts";
+import { newestManifest } from "./find-manifests.ts";
+import { partsThrough, trimBefore } from "./follow-manifest.ts";
 
 interface Recovery {
   readonly formerIds: readonly string[];

@@ -4,22 +4,22 @@
  */
 
 import { deflateSync } from "node:zlib";
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { offset } from "../../../../base/ids.js";
-import type { AttachedPartition, Seed } from "../../../../base/topics/stored-topics.js";
-import { ChunkDirectory } from "../../compaction/chunk-directory.js";
-import { compactionModules } from "../../compaction/compaction-module.js";
-import { PartitionState } from "../../partition/partition-state.js";
-import { queuesModule } from "../../queues/queues-module.js";
-import { QueueState } from "../../queues/state/queue-state.js";
-import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
-import { transactionModules } from "../../transactions/transaction-modules.js";
-import type { Manifest } from "../objects/manifest.js";
-import { nameOf, parseName } from "../objects/object-names.js";
-import { restoreWithdrawn } from "../objects/withdrawn-jobs.js";
-import { TierState, tiersModule } from "../state/tier-state.js";
-import type { FoundManifest } from "./find-manifests.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { offset } from "../../../../base/ids.ts";
+import type { AttachedPartition, Seed } from "../../../../base/topics/stored-topics.ts";
+import { ChunkDirectory } from "../../compaction/chunk-directory.ts";
+import { compactionModules } from "../../compaction/compaction-module.ts";
+import { PartitionState } from "../../partition/partition-state.ts";
+import { queuesModule } from "../../queues/queues-module.ts";
+import { QueueState } from "../../queues/state/queue-state.ts";
+import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.ts";
+import { transactionModules } from "../../transactions/transaction-modules.ts";
+import type { Manifest } from "../objects/manifest.ts";
+import { nameOf, parseName } from "../objects/object-names.ts";
+import { restoreWithdrawn } from "../objects/withdrawn-jobs.ts";
+import { TierState, tiersModule } from "../state/tier-state.ts";
+import type { FoundManifest } from "./find-manifests.ts";
 
 /** The modules whose state a seed may have, in the order of `installed/state.ts`. */
 const SEEDED_MODULES = [queuesModule, ...transactionModules, tiersModule, ...compactionModules];

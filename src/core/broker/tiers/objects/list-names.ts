@@ -1,4 +1,4 @@
-import type { TierStore } from "../tiers-port.js";
+import type { TierStore } from "../tiers-port.ts";
 
 /** Returns the sorted paths below a folder. Only for folders that do not grow with the history. */
 export async function namesIn(store: Pick<TierStore, "pages">, folder: string): Promise<string[]> {

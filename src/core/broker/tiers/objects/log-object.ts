@@ -7,13 +7,13 @@
  * its segment is complete.
  */
 
-import { crc32 } from "../../../../base/algorithms/crc32.js";
-import { ownBuffer } from "../../../../base/own-buffer.js";
-import { EntryKind } from "../../../../base/records/entry-kind.js";
-import { endOffsetOf, type Frame } from "../../../../base/records/frame.js";
-import { frameBytes, writeFrame } from "../../../../base/records/frame-codec.js";
-import type { StoredPart } from "../state/stored-part.js";
-import { tierLimits } from "../tiers-port.js";
+import { crc32 } from "../../../../base/algorithms/crc32.ts";
+import { ownBuffer } from "../../../../base/own-buffer.ts";
+import { EntryKind } from "../../../../base/records/entry-kind.ts";
+import { endOffsetOf, type Frame } from "../../../../base/records/frame.ts";
+import { frameBytes, writeFrame } from "../../../../base/records/frame-codec.ts";
+import type { StoredPart } from "../state/stored-part.ts";
+import { tierLimits } from "../tiers-port.ts";
 
 /** Whole frames, which end where the next block begins. */
 export interface Block {

@@ -2,12 +2,12 @@
  * A manifest describes a partition to another cluster. It is a CRC-32 in 8 hexadecimal digits, a line break, and JSON.
  */
 
-import { crc32 } from "../../../../base/algorithms/crc32.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { TopicInfo } from "../../../cluster/view.js";
-import type { StoredPart } from "../state/stored-part.js";
-import type { TierState } from "../state/tier-state.js";
-import type { WithdrawnJobs } from "./withdrawn-jobs.js";
+import { crc32 } from "../../../../base/algorithms/crc32.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { TopicInfo } from "../../../cluster/view.ts";
+import type { StoredPart } from "../state/stored-part.ts";
+import type { TierState } from "../state/tier-state.ts";
+import type { WithdrawnJobs } from "./withdrawn-jobs.ts";
 
 export interface Manifest {
   readonly version: 1;

@@ -1,8 +1,8 @@
-import { crc32 } from "../../../../base/algorithms/crc32.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { StoredPart } from "../state/stored-part.js";
-import type { TierStore } from "../tiers-port.js";
-import { copiesOf, keyOf } from "./object-names.js";
+import { crc32 } from "../../../../base/algorithms/crc32.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { StoredPart } from "../state/stored-part.ts";
+import type { TierStore } from "../tiers-port.ts";
+import { copiesOf, keyOf } from "./object-names.ts";
 
 /** About 3 MiB. */
 const CACHED_MAX = 256;

@@ -2,10 +2,10 @@
  * The jobs that must not run after an attachment. Jobs that are done do run again, because their output may be among
  * the lost records.
  */
-import { KIB } from "../../../../base/limits.js";
-import type { OffsetSet } from "../../formats/offset-set.js";
-import { offsetsOfText, textOfOffsets } from "../../queues/state/cancelled-jobs.js";
-import type { QueueState } from "../../queues/state/queue-state.js";
+import { KIB } from "../../../../base/limits.ts";
+import type { OffsetSet } from "../../formats/offset-set.ts";
+import { offsetsOfText, textOfOffsets } from "../../queues/state/cancelled-jobs.ts";
+import type { QueueState } from "../../queues/state/queue-state.ts";
 
 export interface WithdrawnJobs {
   /** The end of the partition at the capture. */

@@ -1,11 +1,11 @@
-import { Slots, withSlot } from "../../../../base/algorithms/slots.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { Claim } from "../../../../base/topics/stored-topics.js";
-import { delay } from "../../../../base/waiting.js";
-import { namesIn } from "../objects/list-names.js";
-import { DELETED_FOLDER, parseName } from "../objects/object-names.js";
-import { claimKey, endClaim, LEASE_MS, listClaims, type OwnerServices, refusalOf, standingOf } from "./claims.js";
-import { refuseOutdatedTopics } from "./outdated-topics.js";
+import { Slots, withSlot } from "../../../../base/algorithms/slots.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Claim } from "../../../../base/topics/stored-topics.ts";
+import { delay } from "../../../../base/waiting.ts";
+import { namesIn } from "../objects/list-names.ts";
+import { DELETED_FOLDER, parseName } from "../objects/object-names.ts";
+import { claimKey, endClaim, LEASE_MS, listClaims, type OwnerServices, refusalOf, standingOf } from "./claims.ts";
+import { refuseOutdatedTopics } from "./outdated-topics.ts";
 
 /** The lease of the former owner, and time for its last requests. */
 const SETTLE_MS = 1.5 * LEASE_MS;

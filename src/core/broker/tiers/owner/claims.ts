@@ -1,10 +1,10 @@
-import type { Random } from "../../../../base/ports.js";
-import type { Claim } from "../../../../base/topics/stored-topics.js";
-import type { StoreMetadata } from "../../../cluster/store-info.js";
-import type { Replica } from "../../../replica/replica-ports.js";
-import { namesIn } from "../objects/list-names.js";
-import type { FolderPlace, TierStore } from "../tiers-port.js";
-import type { TierServices } from "../upload/tier-services.js";
+import type { Random } from "../../../../base/ports.ts";
+import type { Claim } from "../../../../base/topics/stored-topics.ts";
+import type { StoreMetadata } from "../../../cluster/store-info.ts";
+import type { Replica } from "../../../replica/replica-ports.ts";
+import { namesIn } from "../objects/list-names.ts";
+import type { FolderPlace, TierStore } from "../tiers-port.ts";
+import type { TierServices } from "../upload/tier-services.ts";
 
 /**
  * A listing of the claims allows changes for this long after its request. It is no setting, because all clusters must

@@ -1,7 +1,7 @@
-import { QuireError } from "../../../../base/errors.js";
-import { MOVED_ADVICE, StoreFull } from "../../../../base/store-failures.js";
-import type { FolderPlace, StoreClaim } from "../tiers-port.js";
-import { RetriedTask } from "../upload/retried-task.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { MOVED_ADVICE, StoreFull } from "../../../../base/store-failures.ts";
+import type { FolderPlace, StoreClaim } from "../tiers-port.ts";
+import { RetriedTask } from "../upload/retried-task.ts";
 import {
   endClaim,
   LEASE_MS,
@@ -11,8 +11,8 @@ import {
   refusalOf,
   type Standing,
   standingOf,
-} from "./claims.js";
-import { RollCall } from "./roll-call.js";
+} from "./claims.ts";
+import { RollCall } from "./roll-call.ts";
 
 interface Check {
   readonly standing: Standing;

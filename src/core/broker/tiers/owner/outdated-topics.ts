@@ -1,7 +1,7 @@
-import { QuireError } from "../../../../base/errors.js";
-import { namesIn } from "../objects/list-names.js";
-import { type ObjectName, parseName } from "../objects/object-names.js";
-import type { OwnerServices } from "./claims.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { namesIn } from "../objects/list-names.ts";
+import { type ObjectName, parseName } from "../objects/object-names.ts";
+import type { OwnerServices } from "./claims.ts";
 
 const NAMES_SHOWN_MAX = 20;
 

@@ -1,7 +1,7 @@
-import { QuireError } from "../../../../base/errors.js";
-import { delay } from "../../../../base/waiting.js";
-import { RetriedTask } from "../upload/retried-task.js";
-import type { OwnerServices } from "./claims.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { delay } from "../../../../base/waiting.ts";
+import { RetriedTask } from "../upload/retried-task.ts";
+import type { OwnerServices } from "./claims.ts";
 
 export const ROLL_CALL_PREFIX = "claims/roll-";
 

@@ -1,8 +1,8 @@
-import { QuireError } from "../../../../base/errors.js";
-import { StoreFailures, StoreFull } from "../../../../base/store-failures.js";
-import { DELETED_FOLDER, manifestFolder, parseName, topicFolder } from "../objects/object-names.js";
-import type { StoreClaim } from "../tiers-port.js";
-import type { OwnerServices } from "./claims.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { StoreFailures, StoreFull } from "../../../../base/store-failures.ts";
+import { DELETED_FOLDER, manifestFolder, parseName, topicFolder } from "../objects/object-names.ts";
+import type { StoreClaim } from "../tiers-port.ts";
+import type { OwnerServices } from "./claims.ts";
 
 const DELETIONS_AT_ONCE = 16;
 /**

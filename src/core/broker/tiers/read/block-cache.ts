@@ -1,5 +1,5 @@
-import { ownBuffer } from "../../../../base/own-buffer.js";
-import type { Clock } from "../../../../base/ports.js";
+import { ownBuffer } from "../../../../base/own-buffer.ts";
+import type { Clock } from "../../../../base/ports.ts";
 
 /** An extent that was read ahead counts as abandoned after this time. */
 const UNREAD_MS = 10_000;

@@ -1,15 +1,15 @@
-import { QuireError } from "../../../../base/errors.js";
-import { type LogIndex, logIndex, type Offset, term, offset as toOffset } from "../../../../base/ids.js";
-import { EntryKind } from "../../../../base/records/entry-kind.js";
-import { endOffsetOf, type Frame } from "../../../../base/records/frame.js";
-import { frameBytes } from "../../../../base/records/frame-codec.js";
-import type { ReadDetail, Replica } from "../../../replica/replica-ports.js";
-import { dropped } from "../../../storage/log.js";
-import { DamagedPart, type Pages } from "../objects/pages.js";
-import type { History } from "../state/history-of.js";
-import { localStartOf, storedParts } from "../state/needs.js";
-import type { StoredPart } from "../state/stored-part.js";
-import type { ObjectReader, OpenObject } from "./object-reader.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { type LogIndex, logIndex, type Offset, term, offset as toOffset } from "../../../../base/ids.ts";
+import { EntryKind } from "../../../../base/records/entry-kind.ts";
+import { endOffsetOf, type Frame } from "../../../../base/records/frame.ts";
+import { frameBytes } from "../../../../base/records/frame-codec.ts";
+import type { ReadDetail, Replica } from "../../../replica/replica-ports.ts";
+import { dropped } from "../../../storage/log.ts";
+import { DamagedPart, type Pages } from "../objects/pages.ts";
+import type { History } from "../state/history-of.ts";
+import { localStartOf, storedParts } from "../state/needs.ts";
+import type { StoredPart } from "../state/stored-part.ts";
+import type { ObjectReader, OpenObject } from "./object-reader.ts";
 
 export interface HistoryParts {
   readonly pages: Pages;

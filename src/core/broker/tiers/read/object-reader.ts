@@ -1,18 +1,18 @@
-import { Slots, withSlot } from "../../../../base/algorithms/slots.js";
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { QuireError } from "../../../../base/errors.js";
-import { MIB } from "../../../../base/limits.js";
-import { ownBuffer } from "../../../../base/own-buffer.js";
-import type { Clock } from "../../../../base/ports.js";
-import type { Frame } from "../../../../base/records/frame.js";
-import { decodeFrames } from "../../../../base/records/frame-codec.js";
-import { firstPosition } from "../../formats/first-position.js";
-import { type Block, type Outline, readOutline } from "../objects/log-object.js";
-import { keyOf } from "../objects/object-names.js";
-import { DamagedPart } from "../objects/pages.js";
-import type { StoredPart } from "../state/stored-part.js";
-import { type TierStore, tierLimits } from "../tiers-port.js";
-import { BlockCache } from "./block-cache.js";
+import { Slots, withSlot } from "../../../../base/algorithms/slots.ts";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { MIB } from "../../../../base/limits.ts";
+import { ownBuffer } from "../../../../base/own-buffer.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import type { Frame } from "../../../../base/records/frame.ts";
+import { decodeFrames } from "../../../../base/records/frame-codec.ts";
+import { firstPosition } from "../../formats/first-position.ts";
+import { type Block, type Outline, readOutline } from "../objects/log-object.ts";
+import { keyOf } from "../objects/object-names.ts";
+import { DamagedPart } from "../objects/pages.ts";
+import type { StoredPart } from "../state/stored-part.ts";
+import { type TierStore, tierLimits } from "../tiers-port.ts";
+import { BlockCache } from "./block-cache.ts";
 
 /** The size of one request that reads ahead, and the distance that a reader reaches after a few blocks. */
 const REQUEST_BYTES = 4 * MIB;

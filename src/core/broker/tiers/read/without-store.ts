@@ -1,10 +1,10 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { Clock } from "../../../../base/ports.js";
-import type { Replica } from "../../../replica/replica-ports.js";
-import { Pages } from "../objects/pages.js";
-import type { History } from "../state/history-of.js";
-import { TieredHistory } from "./history.js";
-import { ObjectReader } from "./object-reader.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import type { Replica } from "../../../replica/replica-ports.ts";
+import { Pages } from "../objects/pages.ts";
+import type { History } from "../state/history-of.ts";
+import { TieredHistory } from "./history.ts";
+import { ObjectReader } from "./object-reader.ts";
 
 const MESSAGE =
   "these records are in an object store, and the broker that leads their partition has none; " +

@@ -1,5 +1,5 @@
-import type { Replica } from "../../../replica/replica-ports.js";
-import { PartitionState } from "../../partition/partition-state.js";
+import type { Replica } from "../../../replica/replica-ports.ts";
+import { PartitionState } from "../../partition/partition-state.ts";
 
 /**
  * The entries of a partition in both tiers. A read from the store may return fewer frames than fit, and may throw

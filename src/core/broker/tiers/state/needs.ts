@@ -1,7 +1,7 @@
-import type { Replica } from "../../../replica/replica-ports.js";
-import { findState } from "../../partition/partition-state.js";
-import type { StoredPart } from "./stored-part.js";
-import { TierState } from "./tier-state.js";
+import type { Replica } from "../../../replica/replica-ports.ts";
+import { findState } from "../../partition/partition-state.ts";
+import type { StoredPart } from "./stored-part.ts";
+import { TierState } from "./tier-state.ts";
 
 /**
  * A partition needs its batches from an offset on, and all entries from a log index on. An entry that is not needed is

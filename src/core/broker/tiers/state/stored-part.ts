@@ -1,4 +1,4 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
 
 /** Names an object with consecutive entries of a log, or a page, which lists such parts. */
 export interface StoredPart {

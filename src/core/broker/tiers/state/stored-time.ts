@@ -1,7 +1,7 @@
-import type { Replica } from "../../../replica/replica-ports.js";
-import { ChunkDirectory } from "../../compaction/chunk-directory.js";
-import { findState } from "../../partition/partition-state.js";
-import { localStartOf, storedParts } from "./needs.js";
+import type { Replica } from "../../../replica/replica-ports.ts";
+import { ChunkDirectory } from "../../compaction/chunk-directory.ts";
+import { findState } from "../../partition/partition-state.ts";
+import { localStartOf, storedParts } from "./needs.ts";
 
 /**
  * Estimates when a record was accepted, if it is only in the store. Statistics must neither wait for the store nor cost

@@ -1,11 +1,11 @@
-import { EntryKind } from "../../../../base/records/entry-kind.js";
-import type { Frame } from "../../../../base/records/frame.js";
-import { CopyState } from "../../copies/state/copy-state.js";
-import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
-import { checkVersion } from "../../formats/job-index.js";
-import type { ModuleState, ModuleStates, PartitionModule } from "../../partition/partition-module.js";
-import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
-import { generationOf, type StoredPart } from "./stored-part.js";
+import { EntryKind } from "../../../../base/records/entry-kind.ts";
+import type { Frame } from "../../../../base/records/frame.ts";
+import { CopyState } from "../../copies/state/copy-state.ts";
+import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.ts";
+import { checkVersion } from "../../formats/job-index.ts";
+import type { ModuleState, ModuleStates, PartitionModule } from "../../partition/partition-module.ts";
+import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.ts";
+import { generationOf, type StoredPart } from "./stored-part.ts";
 
 /**
  * An entry of kind `tierSteps` is a version byte and a list of these as JSON. A step with another `version` than the

@@ -1,8 +1,8 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { logIndex, offset, term } from "../../../../base/ids.js";
-import type { Replica } from "../../../replica/replica-ports.js";
-import type { SegmentInfo } from "../../../storage/log.js";
-import { storedParts } from "./needs.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { logIndex, offset, term } from "../../../../base/ids.ts";
+import type { Replica } from "../../../replica/replica-ports.ts";
+import type { SegmentInfo } from "../../../storage/log.ts";
+import { storedParts } from "./needs.ts";
 
 export type WholeLog = Pick<Replica["log"], "logStart" | "startOffset" | "lastIndex" | "bytes" | "segments">;
 

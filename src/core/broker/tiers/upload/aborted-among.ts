@@ -1,13 +1,13 @@
-import { logIndex } from "../../../../base/ids.js";
-import { MIB } from "../../../../base/limits.js";
-import type { Frame } from "../../../../base/records/frame.js";
-import { transactionName } from "../../../../base/transaction-id.js";
-import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
-import { decodeSteps } from "../../formats/steps-codec.js";
-import { findState } from "../../partition/partition-state.js";
-import { abortedOffsets, compactedOffset } from "../../readable-range.js";
-import type { ParticipantStep } from "../../transactions/participant/participant-steps.js";
-import { TierState } from "../state/tier-state.js";
+import { logIndex } from "../../../../base/ids.ts";
+import { MIB } from "../../../../base/limits.ts";
+import type { Frame } from "../../../../base/records/frame.ts";
+import { transactionName } from "../../../../base/transaction-id.ts";
+import { EntryKind, type Replica } from "../../../replica/replica-ports.ts";
+import { decodeSteps } from "../../formats/steps-codec.ts";
+import { findState } from "../../partition/partition-state.ts";
+import { abortedOffsets, compactedOffset } from "../../readable-range.ts";
+import type { ParticipantStep } from "../../transactions/participant/participant-steps.ts";
+import { TierState } from "../state/tier-state.ts";
 
 /**
  * Returns the log indexes of the aborted batches among consecutive frames of the local log. The answer never changes,

@@ -1,6 +1,6 @@
-import { StoreFailures } from "../../../../base/store-failures.js";
-import { compareWrites, copiesOf, keyOf, manifestFolder, parseName, type WriteId } from "../objects/object-names.js";
-import type { TermWriter } from "./term-writer.js";
+import { StoreFailures } from "../../../../base/store-failures.ts";
+import { compareWrites, copiesOf, keyOf, manifestFolder, parseName, type WriteId } from "../objects/object-names.ts";
+import type { TermWriter } from "./term-writer.ts";
 
 /**
  * Deletes the objects from before a write that the state does not name. No entry can add them any more, so this needs

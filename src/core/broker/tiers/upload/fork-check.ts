@@ -1,11 +1,11 @@
-import { QuireError } from "../../../../base/errors.js";
-import { isStoreFailure } from "../../../../base/store-failures.js";
-import { namesIn } from "../objects/list-names.js";
-import { decodeManifest } from "../objects/manifest.js";
-import { compareWrites, keyOf, manifestFolder, nameOf, parseName } from "../objects/object-names.js";
-import { DamagedPart } from "../objects/pages.js";
-import { generationOf, type StoredPart } from "../state/stored-part.js";
-import type { TermWriter } from "./term-writer.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { isStoreFailure } from "../../../../base/store-failures.ts";
+import { namesIn } from "../objects/list-names.ts";
+import { decodeManifest } from "../objects/manifest.ts";
+import { compareWrites, keyOf, manifestFolder, nameOf, parseName } from "../objects/object-names.ts";
+import { DamagedPart } from "../objects/pages.ts";
+import { generationOf, type StoredPart } from "../state/stored-part.ts";
+import type { TermWriter } from "./term-writer.ts";
 
 /**
  * Copied data folders, and those that return to an older state, hold a valid claim. A manifest names only committed

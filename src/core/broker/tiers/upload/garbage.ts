@@ -1,7 +1,7 @@
-import { StoreFailures } from "../../../../base/store-failures.js";
-import { copiesOf } from "../objects/object-names.js";
-import type { StoredPart } from "../state/stored-part.js";
-import type { TermWriter } from "./term-writer.js";
+import { StoreFailures } from "../../../../base/store-failures.ts";
+import { copiesOf } from "../objects/object-names.ts";
+import type { StoredPart } from "../state/stored-part.ts";
+import type { TermWriter } from "./term-writer.ts";
 
 /** Further objects are left to the search for orphans. */
 const GARBAGE_MAX = 1_024;

@@ -1,11 +1,11 @@
-import type { Logger } from "../../../../base/ports.js";
-import { StoreFailures } from "../../../../base/store-failures.js";
-import { keyOf } from "../objects/object-names.js";
-import { DamagedPart } from "../objects/pages.js";
-import type { StoredPart } from "../state/stored-part.js";
-import { tierLimits } from "../tiers-port.js";
-import { hasEntriesOf, isIntact } from "./repair.js";
-import type { TermWriter } from "./term-writer.js";
+import type { Logger } from "../../../../base/ports.ts";
+import { StoreFailures } from "../../../../base/store-failures.ts";
+import { keyOf } from "../objects/object-names.ts";
+import { DamagedPart } from "../objects/pages.ts";
+import type { StoredPart } from "../state/stored-part.ts";
+import { tierLimits } from "../tiers-port.ts";
+import { hasEntriesOf, isIntact } from "./repair.ts";
+import type { TermWriter } from "./term-writer.ts";
 
 const RECHECK_MS = { min: 1_000, max: 600_000 } as const;
 

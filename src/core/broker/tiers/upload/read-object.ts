@@ -1,10 +1,10 @@
-import { logIndex } from "../../../../base/ids.js";
-import { KIB, MIB } from "../../../../base/limits.js";
-import type { Replica } from "../../../replica/replica-ports.js";
-import { memoryForReads } from "../../../storage/log.js";
-import { type LogObject, LogObjectWriter } from "../objects/log-object.js";
-import { abortedAmong } from "./aborted-among.js";
-import type { TransferMemory } from "./transfers.js";
+import { logIndex } from "../../../../base/ids.ts";
+import { KIB, MIB } from "../../../../base/limits.ts";
+import type { Replica } from "../../../replica/replica-ports.ts";
+import { memoryForReads } from "../../../storage/log.ts";
+import { type LogObject, LogObjectWriter } from "../objects/log-object.ts";
+import { abortedAmong } from "./aborted-among.ts";
+import type { TransferMemory } from "./transfers.ts";
 
 const OUTLINE_ROOM = 16 * KIB;
 

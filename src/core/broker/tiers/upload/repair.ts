@@ -1,9 +1,9 @@
 /** Checks whole objects, and uploads damaged ones again. */
-import { crc32 } from "../../../../base/algorithms/crc32.js";
-import { copiesOf, keyOf } from "../objects/object-names.js";
-import type { StoredPart } from "../state/stored-part.js";
-import { readObject } from "./read-object.js";
-import type { TieredPartition } from "./tier-services.js";
+import { crc32 } from "../../../../base/algorithms/crc32.ts";
+import { copiesOf, keyOf } from "../objects/object-names.ts";
+import type { StoredPart } from "../state/stored-part.ts";
+import { readObject } from "./read-object.ts";
+import type { TieredPartition } from "./tier-services.ts";
 
 export const hasEntriesOf = ({ replica }: TieredPartition, { level, first }: StoredPart): boolean =>
   level === 0 && first > replica.log.logStart.index;

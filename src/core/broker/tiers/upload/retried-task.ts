@@ -1,5 +1,5 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { Clock } from "../../../../base/ports.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Clock } from "../../../../base/ports.ts";
 
 const PAUSE_MS_MAX = 10_000;
 

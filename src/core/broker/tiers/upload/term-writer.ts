@@ -1,10 +1,10 @@
-import { QuireError } from "../../../../base/errors.js";
-import { EntryKind, type Leadership, type Replica } from "../../../replica/replica-ports.js";
-import type { PartitionState } from "../../partition/partition-state.js";
-import { keyOf, nameOf, type ObjectName, type WriteId } from "../objects/object-names.js";
-import type { StoredPart } from "../state/stored-part.js";
-import { encodeTierStep, TierState, type TierStep } from "../state/tier-state.js";
-import type { TieredPartition, TierServices } from "./tier-services.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { EntryKind, type Leadership, type Replica } from "../../../replica/replica-ports.ts";
+import type { PartitionState } from "../../partition/partition-state.ts";
+import { keyOf, nameOf, type ObjectName, type WriteId } from "../objects/object-names.ts";
+import type { StoredPart } from "../state/stored-part.ts";
+import { encodeTierStep, TierState, type TierStep } from "../state/tier-state.ts";
+import type { TieredPartition, TierServices } from "./tier-services.ts";
 
 /** Changes the store and the state of a partition during one term of its leader. Every method fails after that term. */
 export class TermWriter implements TieredPartition {

@@ -1,17 +1,17 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { QuireError } from "../../../../base/errors.js";
-import { StoreFailures } from "../../../../base/store-failures.js";
-import type { TopicInfo } from "../../../cluster/view.js";
-import { keyOf } from "../objects/object-names.js";
-import type { TierReport } from "../tiers-port.js";
-import { collectOrphans } from "./collect-orphans.js";
-import { ForkCheck } from "./fork-check.js";
-import { ObjectChecks } from "./object-checks.js";
-import { RetriedTask } from "./retried-task.js";
-import { TermWriter } from "./term-writer.js";
-import type { TieredPartition } from "./tier-services.js";
-import { UploadLag } from "./upload-lag.js";
-import { Uploads } from "./uploads.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { StoreFailures } from "../../../../base/store-failures.ts";
+import type { TopicInfo } from "../../../cluster/view.ts";
+import { keyOf } from "../objects/object-names.ts";
+import type { TierReport } from "../tiers-port.ts";
+import { collectOrphans } from "./collect-orphans.ts";
+import { ForkCheck } from "./fork-check.ts";
+import { ObjectChecks } from "./object-checks.ts";
+import { RetriedTask } from "./retried-task.ts";
+import { TermWriter } from "./term-writer.ts";
+import type { TieredPartition } from "./tier-services.ts";
+import { UploadLag } from "./upload-lag.ts";
+import { Uploads } from "./uploads.ts";
 
 /** Without failures, orphans are collected this many times less often. Only a very late write leaves one then. */
 const QUIET_FACTOR = 24;

@@ -1,9 +1,9 @@
-import type { Clock, ClusterTime, Logger } from "../../../../base/ports.js";
-import type { ClusterView } from "../../../cluster/view.js";
-import type { Replica } from "../../../replica/replica-ports.js";
-import type { Pages } from "../objects/pages.js";
-import type { StoreClaim, TierSettings, TierStore } from "../tiers-port.js";
-import type { Transfers } from "./transfers.js";
+import type { Clock, ClusterTime, Logger } from "../../../../base/ports.ts";
+import type { ClusterView } from "../../../cluster/view.ts";
+import type { Replica } from "../../../replica/replica-ports.ts";
+import type { Pages } from "../objects/pages.ts";
+import type { StoreClaim, TierSettings, TierStore } from "../tiers-port.ts";
+import type { Transfers } from "./transfers.ts";
 
 /** What the tiered partitions of one broker share. */
 export interface TierServices {

@@ -1,14 +1,14 @@
-import { logIndex } from "../../../../base/ids.js";
-import { StoreFailures } from "../../../../base/store-failures.js";
-import type { TopicInfo } from "../../../cluster/view.js";
-import { findState } from "../../partition/partition-state.js";
-import { expiredThrough } from "../../retention/retention.js";
-import type { StoredPart } from "../state/stored-part.js";
-import { TierState } from "../state/tier-state.js";
-import { hasEntriesOf, repair } from "./repair.js";
-import { RetriedTask } from "./retried-task.js";
-import { TierLeader } from "./tier-leader.js";
-import type { TieredPartition } from "./tier-services.js";
+import { logIndex } from "../../../../base/ids.ts";
+import { StoreFailures } from "../../../../base/store-failures.ts";
+import type { TopicInfo } from "../../../cluster/view.ts";
+import { findState } from "../../partition/partition-state.ts";
+import { expiredThrough } from "../../retention/retention.ts";
+import type { StoredPart } from "../state/stored-part.ts";
+import { TierState } from "../state/tier-state.ts";
+import { hasEntriesOf, repair } from "./repair.ts";
+import { RetriedTask } from "./retried-task.ts";
+import { TierLeader } from "./tier-leader.ts";
+import type { TieredPartition } from "./tier-services.ts";
 
 /** An object that is still listed as damaged after its repair is repaired again after this time. */
 const REPAIR_AGAIN_MS = 30_000;

@@ -1,8 +1,8 @@
-import { Slots, withSlot } from "../../../../base/algorithms/slots.js";
-import { ownBuffer } from "../../../../base/own-buffer.js";
-import type { Clock } from "../../../../base/ports.js";
-import type { Lane } from "../../../../base/scheduler/scheduler.js";
-import { tierLimits } from "../tiers-port.js";
+import { Slots, withSlot } from "../../../../base/algorithms/slots.ts";
+import { ownBuffer } from "../../../../base/own-buffer.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import type { Lane } from "../../../../base/scheduler/scheduler.ts";
+import { tierLimits } from "../tiers-port.ts";
 
 const IDLE_MS = 10_000;
 

@@ -1,9 +1,9 @@
-import type { TopicInfo } from "../../../cluster/view.js";
-import { ChunkDirectory } from "../../compaction/chunk-directory.js";
-import { QueueState } from "../../queues/state/queue-state.js";
-import { isNeeded, needsOf } from "../state/needs.js";
-import { tierLimits } from "../tiers-port.js";
-import type { TermWriter } from "./term-writer.js";
+import type { TopicInfo } from "../../../cluster/view.ts";
+import { ChunkDirectory } from "../../compaction/chunk-directory.ts";
+import { QueueState } from "../../queues/state/queue-state.ts";
+import { isNeeded, needsOf } from "../state/needs.ts";
+import { tierLimits } from "../tiers-port.ts";
+import type { TermWriter } from "./term-writer.ts";
 
 export const objectBytesOf = ({ settings }: TopicInfo): number =>
   Math.min(tierLimits.objectBytes, settings.segmentBytes);

@@ -1,4 +1,4 @@
-import type { Deadlines } from "../../partition/deadlines.js";
+import type { Deadlines } from "../../partition/deadlines.ts";
 
 /**
  * Lets the commits of one coordinator wait while a backup captures the partitions. A pause ends by itself, so a backup

@@ -1,11 +1,11 @@
-import { unreachable } from "../../../../base/assert.js";
-import { transactionLimits } from "../../../../base/limits.js";
-import type { Frame } from "../../../../base/records/frame.js";
-import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
-import { decodeSteps } from "../../formats/steps-codec.js";
-import type { ModuleState } from "../../partition/partition-module.js";
-import { producersToForget } from "../../producers/producers-to-forget.js";
-import type { NamedInstance, Registration } from "../transactions-port.js";
+import { unreachable } from "../../../../base/assert.ts";
+import { transactionLimits } from "../../../../base/limits.ts";
+import type { Frame } from "../../../../base/records/frame.ts";
+import { type TransactionId, transactionName } from "../../../../base/transaction-id.ts";
+import { decodeSteps } from "../../formats/steps-codec.ts";
+import type { ModuleState } from "../../partition/partition-module.ts";
+import { producersToForget } from "../../producers/producers-to-forget.ts";
+import type { NamedInstance, Registration } from "../transactions-port.ts";
 
 /** The steps in an entry of kind `coordinatorSteps`. */
 export type CoordinatorStep =

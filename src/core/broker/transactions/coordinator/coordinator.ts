@@ -1,19 +1,19 @@
-import { assert } from "../../../../base/assert.js";
-import { QuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { replicaSetId, type Term } from "../../../../base/ids.js";
-import { transactionLimits } from "../../../../base/limits.js";
-import { EntryKind } from "../../../../base/records/entry-kind.js";
-import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
-import type { TopicPartition } from "../../../cluster/view.js";
-import type { Leadership, Replica } from "../../../replica/replica-ports.js";
-import { KafkaCoordinator } from "../../kafka-transactions/kafka-coordinator.js";
-import { TransactionalIds } from "../../kafka-transactions/transactional-ids.js";
-import { PartitionState } from "../../partition/partition-state.js";
-import { RequestedSteps } from "../../partition/requested-steps.js";
-import type { TransactionServices } from "../transaction-services.js";
-import type { NamedInstance, Registration, TransactionAnswer, TransactionRequest } from "../transactions-port.js";
-import { CommitPause } from "./commit-pause.js";
+import { assert } from "../../../../base/assert.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { replicaSetId, type Term } from "../../../../base/ids.ts";
+import { transactionLimits } from "../../../../base/limits.ts";
+import { EntryKind } from "../../../../base/records/entry-kind.ts";
+import { type TransactionId, transactionName } from "../../../../base/transaction-id.ts";
+import type { TopicPartition } from "../../../cluster/view.ts";
+import type { Leadership, Replica } from "../../../replica/replica-ports.ts";
+import { KafkaCoordinator } from "../../kafka-transactions/kafka-coordinator.ts";
+import { TransactionalIds } from "../../kafka-transactions/transactional-ids.ts";
+import { PartitionState } from "../../partition/partition-state.ts";
+import { RequestedSteps } from "../../partition/requested-steps.ts";
+import type { TransactionServices } from "../transaction-services.ts";
+import type { NamedInstance, Registration, TransactionAnswer, TransactionRequest } from "../transactions-port.ts";
+import { CommitPause } from "./commit-pause.ts";
 import {
   type Committing,
   CoordinatorState,
@@ -21,9 +21,9 @@ import {
   type Decision,
   isForeign,
   type RegisteredProducer,
-} from "./coordinator-state.js";
-import { fenced, refusalOf } from "./decision-errors.js";
-import type { MarkerSender } from "./marker-sender.js";
+} from "./coordinator-state.ts";
+import { fenced, refusalOf } from "./decision-errors.ts";
+import type { MarkerSender } from "./marker-sender.ts";
 
 /** Completed transactions are forgotten together, at this interval. */
 const COMPLETE_MS = 1_000;

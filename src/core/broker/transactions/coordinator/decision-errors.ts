@@ -1,6 +1,6 @@
-import { QuireError } from "../../../../base/errors.js";
-import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
-import type { Decision } from "./coordinator-state.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { type TransactionId, transactionName } from "../../../../base/transaction-id.ts";
+import type { Decision } from "./coordinator-state.ts";
 
 export const fenced = (producerId: number): QuireError =>
   new QuireError(

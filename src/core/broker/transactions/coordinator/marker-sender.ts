@@ -1,10 +1,10 @@
-import { QuireError } from "../../../../base/errors.js";
-import { replicaSetId } from "../../../../base/ids.js";
-import type { Timer } from "../../../../base/ports.js";
-import type { TransactionId } from "../../../../base/transaction-id.js";
-import type { TransactionServices } from "../transaction-services.js";
-import type { TransactionRequest } from "../transactions-port.js";
-import type { Committing } from "./coordinator-state.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { replicaSetId } from "../../../../base/ids.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import type { TransactionId } from "../../../../base/transaction-id.ts";
+import type { TransactionServices } from "../transaction-services.ts";
+import type { TransactionRequest } from "../transactions-port.ts";
+import type { Committing } from "./coordinator-state.ts";
 
 export interface Delivery {
   /** Whether the markers must still be repeated. */

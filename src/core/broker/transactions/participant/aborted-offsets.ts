@@ -1,7 +1,7 @@
-import { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { OffsetSet } from "../../formats/offset-set.js";
-import type { ModuleState } from "../../partition/partition-module.js";
-import { type Gap, WideGaps } from "./wide-gaps.js";
+import { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { OffsetSet } from "../../formats/offset-set.ts";
+import type { ModuleState } from "../../partition/partition-module.ts";
+import { type Gap, WideGaps } from "./wide-gaps.ts";
 
 /** From this size on, a gap would take more than two blocks of an `OffsetSet`. */
 const WIDE_GAP_OFFSETS = 32_768;

@@ -1,14 +1,14 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { Offset } from "../../../../base/ids.js";
-import { BodyFormat, type Frame } from "../../../../base/records/frame.js";
-import { KafkaBatchAt } from "../../../../base/records/kafka-batch.js";
-import type { TransactionId } from "../../../../base/transaction-id.js";
-import type { Replica } from "../../../replica/replica-ports.js";
-import { READ_SLACK_BYTES } from "../../../storage/log.js";
-import { findState } from "../../partition/partition-state.js";
-import { kafkaSequenceAfter } from "../../producers/kafka-sequences.js";
-import { ProducerTable, type WrittenBatch } from "../../producers/producer-table.js";
-import { OpenTransactions } from "./open-transactions.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Offset } from "../../../../base/ids.ts";
+import { BodyFormat, type Frame } from "../../../../base/records/frame.ts";
+import { KafkaBatchAt } from "../../../../base/records/kafka-batch.ts";
+import type { TransactionId } from "../../../../base/transaction-id.ts";
+import type { Replica } from "../../../replica/replica-ports.ts";
+import { READ_SLACK_BYTES } from "../../../storage/log.ts";
+import { findState } from "../../partition/partition-state.ts";
+import { kafkaSequenceAfter } from "../../producers/kafka-sequences.ts";
+import { ProducerTable, type WrittenBatch } from "../../producers/producer-table.ts";
+import { OpenTransactions } from "./open-transactions.ts";
 
 /** An idempotent producer that a partition remembers. */
 export interface ActiveProducer {

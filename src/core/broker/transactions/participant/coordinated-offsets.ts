@@ -1,7 +1,7 @@
-import type { LogIndex, ReplicaSetId } from "../../../../base/ids.js";
-import type { Frame } from "../../../../base/records/frame.js";
-import type { TransactionId } from "../../../../base/transaction-id.js";
-import type { ModuleState } from "../../partition/partition-module.js";
+import type { LogIndex, ReplicaSetId } from "../../../../base/ids.ts";
+import type { Frame } from "../../../../base/records/frame.ts";
+import type { TransactionId } from "../../../../base/transaction-id.ts";
+import type { ModuleState } from "../../partition/partition-module.ts";
 
 /** Offsets of one group. */
 export interface GroupOffsetList {

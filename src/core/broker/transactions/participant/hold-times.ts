@@ -1,5 +1,5 @@
-import type { Clock } from "../../../../base/ports.js";
-import type { TransactionReport } from "../transactions-port.js";
+import type { Clock } from "../../../../base/ports.ts";
+import type { TransactionReport } from "../transactions-port.ts";
 
 const PERIOD_MS = 60_000;
 /** The number of times that are kept of each period: the last ones. */

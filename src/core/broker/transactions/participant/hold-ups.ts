@@ -1,8 +1,8 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { transactionName } from "../../../../base/transaction-id.js";
-import type { TopicPartition } from "../../../cluster/view.js";
-import { countAbsent, readableOffset } from "../../readable-range.js";
-import type { Participant } from "./participant.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { transactionName } from "../../../../base/transaction-id.ts";
+import type { TopicPartition } from "../../../cluster/view.ts";
+import { countAbsent, readableOffset } from "../../readable-range.ts";
+import type { Participant } from "./participant.ts";
 
 /** A partition whose readers wait behind an open transaction. */
 export interface HoldUp extends TopicPartition {

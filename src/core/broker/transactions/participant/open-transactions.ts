@@ -1,19 +1,19 @@
-import { unreachable } from "../../../../base/assert.js";
-import { QuireError } from "../../../../base/errors.js";
-import { type LogIndex, offset as toOffset } from "../../../../base/ids.js";
-import { resultBytesOf, resultLimits } from "../../../../base/queues/job-results.js";
-import { EntryKind } from "../../../../base/records/entry-kind.js";
-import { endOffsetOf, type Frame } from "../../../../base/records/frame.js";
-import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
-import { decodeSteps } from "../../formats/steps-codec.js";
-import { GroupOffsetTable } from "../../group-offsets/group-offset-table.js";
-import type { GroupOffsetChange } from "../../group-offsets/group-offsets-entry.js";
-import type { ModuleState, ModuleStates } from "../../partition/partition-module.js";
-import { QueueState } from "../../queues/state/queue-state.js";
-import type { JobsProgress } from "../transactions-port.js";
-import { AbortedOffsets } from "./aborted-offsets.js";
-import { CoordinatedOffsets } from "./coordinated-offsets.js";
-import type { HeldOffset, ParticipantResult, ParticipantStep } from "./participant-steps.js";
+import { unreachable } from "../../../../base/assert.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { type LogIndex, offset as toOffset } from "../../../../base/ids.ts";
+import { resultBytesOf, resultLimits } from "../../../../base/queues/job-results.ts";
+import { EntryKind } from "../../../../base/records/entry-kind.ts";
+import { endOffsetOf, type Frame } from "../../../../base/records/frame.ts";
+import { type TransactionId, transactionName } from "../../../../base/transaction-id.ts";
+import { decodeSteps } from "../../formats/steps-codec.ts";
+import { GroupOffsetTable } from "../../group-offsets/group-offset-table.ts";
+import type { GroupOffsetChange } from "../../group-offsets/group-offsets-entry.ts";
+import type { ModuleState, ModuleStates } from "../../partition/partition-module.ts";
+import { QueueState } from "../../queues/state/queue-state.ts";
+import type { JobsProgress } from "../transactions-port.ts";
+import { AbortedOffsets } from "./aborted-offsets.ts";
+import { CoordinatedOffsets } from "./coordinated-offsets.ts";
+import type { HeldOffset, ParticipantResult, ParticipantStep } from "./participant-steps.ts";
 
 /** The part of a transaction that is in one partition. */
 export interface OpenTransaction extends TransactionId {

@@ -1,12 +1,12 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { Timer } from "../../../../base/ports.js";
-import type { Scheduler } from "../../../../base/scheduler/scheduler.js";
-import { type Sliced, scan } from "../../../../base/scheduler/sliced.js";
-import { sortSliced } from "../../../../base/scheduler/sort-sliced.js";
-import { coordinatorOf } from "../../../../base/topics/coordinator-topic.js";
-import type { TransactionServices } from "../transaction-services.js";
-import type { OpenTransaction } from "./open-transactions.js";
-import type { Participant } from "./participant.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import type { Scheduler } from "../../../../base/scheduler/scheduler.ts";
+import { type Sliced, scan } from "../../../../base/scheduler/sliced.ts";
+import { sortSliced } from "../../../../base/scheduler/sort-sliced.ts";
+import { coordinatorOf } from "../../../../base/topics/coordinator-topic.ts";
+import type { TransactionServices } from "../transaction-services.ts";
+import type { OpenTransaction } from "./open-transactions.ts";
+import type { Participant } from "./participant.ts";
 
 /**
  * A participant asks about a transaction that has been open for this time, and again at this interval. Most

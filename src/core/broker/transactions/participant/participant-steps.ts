@@ -1,6 +1,6 @@
 /** The steps in an entry of kind `transaction`. Each is checked when it is applied. */
-import type { TransactionId } from "../../../../base/transaction-id.js";
-import type { JobsProgress } from "../transactions-port.js";
+import type { TransactionId } from "../../../../base/transaction-id.ts";
+import type { JobsProgress } from "../transactions-port.ts";
 
 export interface HeldOffset {
   readonly group: string;

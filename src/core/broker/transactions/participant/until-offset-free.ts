@@ -1,10 +1,10 @@
-import { QuireError } from "../../../../base/errors.js";
-import { transactionName } from "../../../../base/transaction-id.js";
-import type { TopicPartition } from "../../../cluster/view.js";
-import type { Replica } from "../../../replica/replica-ports.js";
-import type { Deadlines } from "../../partition/deadlines.js";
-import { findState } from "../../partition/partition-state.js";
-import { OpenTransactions } from "./open-transactions.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { transactionName } from "../../../../base/transaction-id.ts";
+import type { TopicPartition } from "../../../cluster/view.ts";
+import type { Replica } from "../../../replica/replica-ports.ts";
+import type { Deadlines } from "../../partition/deadlines.ts";
+import { findState } from "../../partition/partition-state.ts";
+import { OpenTransactions } from "./open-transactions.ts";
 
 export interface OffsetWait extends TopicPartition {
   readonly group: string;

@@ -1,5 +1,5 @@
-import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { firstPosition } from "../../formats/first-position.js";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.ts";
+import { firstPosition } from "../../formats/first-position.ts";
 
 /** Includes `from` and excludes `to`. */
 export interface Gap {

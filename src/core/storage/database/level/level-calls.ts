@@ -1,7 +1,7 @@
 /** The functions that a `LevelProcess` runs. It has at most one database open. */
 import { open } from "node:fs/promises";
 import { Level } from "level";
-import type { Change } from "../database.js";
+import type { Change } from "../database.ts";
 
 /**
  * The size of the write buffer and of the block cache. LevelDB's defaults are 4 and 8 MiB, but these databases are

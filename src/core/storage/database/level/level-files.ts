@@ -1,7 +1,7 @@
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { QuireError } from "../../../../base/errors.js";
-import { type Codecs, FormatError, type Manifest, readManifest, readRecords, verifyTable } from "./level-formats.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { type Codecs, FormatError, type Manifest, readManifest, readRecords, verifyTable } from "./level-formats.ts";
 
 const CURRENT = /^(MANIFEST-\d+)\n$/;
 const LOG = /^(\d+)\.log$/;

@@ -3,7 +3,7 @@
  * `doc/log_format.md`, `doc/table_format.md` and `db/version_edit.cc`.
  */
 import { type FileHandle, open } from "node:fs/promises";
-import { KIB, MIB } from "../../../../base/limits.js";
+import { KIB, MIB } from "../../../../base/limits.ts";
 
 /** The size of a read. It is a multiple of `LOG_BLOCK_BYTES`. */
 const READ_BYTES = MIB;

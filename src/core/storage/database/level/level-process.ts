@@ -1,10 +1,10 @@
 import { type ChildProcess, fork } from "node:child_process";
 import type { Socket } from "node:net";
-import { packageFile } from "../../../../base/package-file.js";
-import type { Timer } from "../../../../base/ports.js";
-import { systemClock } from "../../../../base/system-ports.js";
-import type { LevelCalls } from "./level-calls.js";
-import type { LevelAnswer, LevelRequest } from "./level-program.js";
+import { packageFile } from "../../../../base/package-file.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import { systemClock } from "../../../../base/system-ports.ts";
+import type { LevelCalls } from "./level-calls.ts";
+import type { LevelAnswer, LevelRequest } from "./level-program.ts";
 
 /** The program has almost no objects that last, so it needs neither a large young generation nor helper threads. */
 const NODE_ARGUMENTS = ["--max-semi-space-size=1", "--v8-pool-size=1"];

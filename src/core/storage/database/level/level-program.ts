@@ -1,5 +1,5 @@
 /** The program of a `LevelProcess`. It answers the calls of its parent, and ends together with it. */
-import { type LevelCalls, levelCalls } from "./level-calls.js";
+import { type LevelCalls, levelCalls } from "./level-calls.ts";
 
 export interface LevelRequest {
   readonly id: number;

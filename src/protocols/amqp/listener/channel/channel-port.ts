@@ -1,15 +1,15 @@
 /** The interfaces between a channel and its three parts, and among the parts. */
 
-import type { Logger, Metrics } from "../../../../base/ports.js";
-import type { Lane } from "../../../../base/scheduler/scheduler.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import type { AmqpMessage } from "../../model/message.js";
-import type { Delivery, DeliverySource, Disposition } from "../../service/amqp-queue.js";
-import type { AmqpRouting } from "../../service/amqp-routing.js";
-import type { ConsumingStatus, PublishingStatus } from "../../service/listed-channels.js";
-import type { TopologyCall } from "../../service/topology-port.js";
-import type { Content, ContentMethod, Method, MethodKind } from "../codec/methods.js";
-import type { UnconfirmedMemory } from "../connection/unconfirmed-memory.js";
+import type { Logger, Metrics } from "../../../../base/ports.ts";
+import type { Lane } from "../../../../base/scheduler/scheduler.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import type { Delivery, DeliverySource, Disposition } from "../../service/amqp-queue.ts";
+import type { AmqpRouting } from "../../service/amqp-routing.ts";
+import type { ConsumingStatus, PublishingStatus } from "../../service/listed-channels.ts";
+import type { TopologyCall } from "../../service/topology-port.ts";
+import type { Content, ContentMethod, Method, MethodKind } from "../codec/methods.ts";
+import type { UnconfirmedMemory } from "../connection/unconfirmed-memory.ts";
 
 /**
  * The earlier changes for which a method waits. A get skips acknowledgements: they add no message, and each would cost

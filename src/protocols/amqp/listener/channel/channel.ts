@@ -1,21 +1,21 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { Logger, Metrics } from "../../../../base/ports.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { preconditionFailed } from "../../model/amqp-refusals.js";
-import type { AmqpRouting } from "../../service/amqp-routing.js";
-import type { TopologyCall } from "../../service/topology-port.js";
-import { readProperties } from "../codec/content-header.js";
-import type { Frame } from "../codec/frames.js";
-import type { Content, ContentMethod, Method, MethodKind } from "../codec/methods.js";
-import type { Holds } from "../connection/holds.js";
-import type { InputMemory } from "../connection/input-memory.js";
-import type { Output } from "../connection/output.js";
-import { AmqpException, closeFieldsOf, REPLY_CODES, replyOf } from "../reply-codes.js";
-import type { Barrier, ChannelConnection, ChannelPart, ChannelParts, ChannelPort, Handled } from "./channel-port.js";
-import { type Command, CommandQueue, runningBytesOf } from "./command-queue.js";
-import { ContentAssembler, type Publish } from "./content-assembler.js";
-import { handleMethod, isRequest, isSettlement } from "./handle-method.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Logger, Metrics } from "../../../../base/ports.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { preconditionFailed } from "../../model/amqp-refusals.ts";
+import type { AmqpRouting } from "../../service/amqp-routing.ts";
+import type { TopologyCall } from "../../service/topology-port.ts";
+import { readProperties } from "../codec/content-header.ts";
+import type { Frame } from "../codec/frames.ts";
+import type { Content, ContentMethod, Method, MethodKind } from "../codec/methods.ts";
+import type { Holds } from "../connection/holds.ts";
+import type { InputMemory } from "../connection/input-memory.ts";
+import type { Output } from "../connection/output.ts";
+import { AmqpException, closeFieldsOf, REPLY_CODES, replyOf } from "../reply-codes.ts";
+import type { Barrier, ChannelConnection, ChannelPart, ChannelParts, ChannelPort, Handled } from "./channel-port.ts";
+import { type Command, CommandQueue, runningBytesOf } from "./command-queue.ts";
+import { ContentAssembler, type Publish } from "./content-assembler.ts";
+import { handleMethod, isRequest, isSettlement } from "./handle-method.ts";
 
 /** The services that the channels of one connection share. */
 export interface ChannelHost extends Pick<ChannelPort, "vhost" | "routing" | "logger" | "metrics" | "connection"> {

@@ -1,9 +1,9 @@
-import { Fifo } from "../../../../base/algorithms/fifo.js";
-import { KIB } from "../../../../base/limits.js";
-import { decodedBytes } from "../../model/table-codec.js";
-import type { Method } from "../codec/methods.js";
-import type { InputMemory } from "../connection/input-memory.js";
-import type { OversizedPublish, Publish } from "./content-assembler.js";
+import { Fifo } from "../../../../base/algorithms/fifo.ts";
+import { KIB } from "../../../../base/limits.ts";
+import { decodedBytes } from "../../model/table-codec.ts";
+import type { Method } from "../codec/methods.ts";
+import type { InputMemory } from "../connection/input-memory.ts";
+import type { OversizedPublish, Publish } from "./content-assembler.ts";
 
 /** `finish` follows the last method of a closing connection. */
 export type Command = Method | Publish | OversizedPublish | { readonly kind: "finish" };

@@ -1,4 +1,4 @@
-import type { ChannelPort } from "./channel-port.js";
+import type { ChannelPort } from "./channel-port.ts";
 
 /** Numbers the messages of a channel in confirm mode, and reports their outcomes in as few frames as possible. */
 export class Confirms {

@@ -1,11 +1,11 @@
-import { unreachable } from "../../../../base/assert.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { describeObject, preconditionFailed } from "../../model/amqp-refusals.js";
-import type { AmqpMessage } from "../../model/message.js";
-import type { AmqpQueue } from "../../service/amqp-queue.js";
-import { REPLY_TO, type ReplyAddress } from "../../service/temporary/temporary-port.js";
-import type { Method } from "../codec/methods.js";
-import { AmqpException } from "../reply-codes.js";
+import { unreachable } from "../../../../base/assert.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { describeObject, preconditionFailed } from "../../model/amqp-refusals.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import type { AmqpQueue } from "../../service/amqp-queue.ts";
+import { REPLY_TO, type ReplyAddress } from "../../service/temporary/temporary-port.ts";
+import type { Method } from "../codec/methods.ts";
+import { AmqpException } from "../reply-codes.ts";
 import type {
   Barrier,
   ChannelPort,
@@ -13,12 +13,12 @@ import type {
   ConsumingPart,
   Handled,
   TakenSettlements,
-} from "./channel-port.js";
-import { Consumer, type ConsumerHost } from "./consuming/consumer.js";
-import { Deliveries } from "./consuming/deliveries.js";
-import { Getters } from "./consuming/getters.js";
-import { SharedPrefetch } from "./consuming/shared-prefetch.js";
-import { queueNamed } from "./queue-named.js";
+} from "./channel-port.ts";
+import { Consumer, type ConsumerHost } from "./consuming/consumer.ts";
+import { Deliveries } from "./consuming/deliveries.ts";
+import { Getters } from "./consuming/getters.ts";
+import { SharedPrefetch } from "./consuming/shared-prefetch.ts";
+import { queueNamed } from "./queue-named.ts";
 
 /** The consumers, gets and acknowledgements of one channel. The README of `consuming/` has the rules. */
 export class Consuming implements ConsumingPart {

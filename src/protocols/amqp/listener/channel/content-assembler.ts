@@ -1,9 +1,9 @@
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { readBodySize } from "../codec/content-header.js";
-import { type Frame, FrameType } from "../codec/frames.js";
-import type { Method } from "../codec/methods.js";
-import type { InputMemory } from "../connection/input-memory.js";
-import { AmqpException } from "../reply-codes.js";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { readBodySize } from "../codec/content-header.ts";
+import { type Frame, FrameType } from "../codec/frames.ts";
+import type { Method } from "../codec/methods.ts";
+import type { InputMemory } from "../connection/input-memory.ts";
+import { AmqpException } from "../reply-codes.ts";
 
 /**
  * A publish with its content. The properties are decoded when it runs, because a decoded table can need fifty times the

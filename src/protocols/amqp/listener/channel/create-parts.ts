@@ -1,7 +1,7 @@
-import type { ChannelParts, ChannelPort } from "./channel-port.js";
-import { Consuming } from "./consuming.js";
-import { Declaring } from "./declaring.js";
-import { Publishing } from "./publishing.js";
+import type { ChannelParts, ChannelPort } from "./channel-port.ts";
+import { Consuming } from "./consuming.ts";
+import { Declaring } from "./declaring.ts";
+import { Publishing } from "./publishing.ts";
 
 export const createParts = (port: ChannelPort): ChannelParts => ({
   declaring: new Declaring(port),

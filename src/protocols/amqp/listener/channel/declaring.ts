@@ -1,13 +1,13 @@
-import { unreachable } from "../../../../base/assert.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
-import { exchangeTypeOf } from "../../model/exchange-rules.js";
-import type { BindingSpec } from "../../model/topology.js";
-import { REPLY_TO } from "../../service/temporary/temporary-port.js";
-import type { TopologyCall } from "../../service/topology-port.js";
-import type { Method } from "../codec/methods.js";
-import type { ChannelPort, DeclaringMethod, DeclaringPart } from "./channel-port.js";
-import { named, queueNamed, stripped } from "./queue-named.js";
+import { unreachable } from "../../../../base/assert.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { amqpQueueNotFound } from "../../model/amqp-refusals.ts";
+import { exchangeTypeOf } from "../../model/exchange-rules.ts";
+import type { BindingSpec } from "../../model/topology.ts";
+import { REPLY_TO } from "../../service/temporary/temporary-port.ts";
+import type { TopologyCall } from "../../service/topology-port.ts";
+import type { Method } from "../codec/methods.ts";
+import type { ChannelPort, DeclaringMethod, DeclaringPart } from "./channel-port.ts";
+import { named, queueNamed, stripped } from "./queue-named.ts";
 
 /** Translates the methods about exchanges, queues and bindings into requests of `Topology`. */
 export class Declaring implements DeclaringPart {

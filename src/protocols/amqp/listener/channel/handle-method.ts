@@ -1,6 +1,6 @@
-import type { Method } from "../codec/methods.js";
-import { AmqpException } from "../reply-codes.js";
-import type { ChannelPort, Handled } from "./channel-port.js";
+import type { Method } from "../codec/methods.ts";
+import { AmqpException } from "../reply-codes.ts";
+import type { ChannelPort, Handled } from "./channel-port.ts";
 
 export const isSettlement = (kind: string): boolean =>
   kind === "basic.ack" || kind === "basic.nack" || kind === "basic.reject";

@@ -1,16 +1,16 @@
-import type { QuireError } from "../../../../base/errors.js";
-import { delay } from "../../../../base/waiting.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
-import { recordOfMessage } from "../../model/message-record.js";
-import type { Published, Refusals } from "../../service/amqp-queue.js";
-import type { Target } from "../../service/crossing/subscribers-target.js";
-import { copyFor, type RoutedMessage } from "../../service/publish.js";
-import { publishInTurns } from "../../service/publish-in-turns.js";
-import { refuseAll } from "../../service/topic-publish.js";
-import type { Topology } from "../../service/topology-port.js";
-import type { ChannelPort } from "./channel-port.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import { delay } from "../../../../base/waiting.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { amqpQueueNotFound } from "../../model/amqp-refusals.ts";
+import { recordOfMessage } from "../../model/message-record.ts";
+import type { Published, Refusals } from "../../service/amqp-queue.ts";
+import type { Target } from "../../service/crossing/subscribers-target.ts";
+import { copyFor, type RoutedMessage } from "../../service/publish.ts";
+import { publishInTurns } from "../../service/publish-in-turns.ts";
+import { refuseAll } from "../../service/topic-publish.ts";
+import type { Topology } from "../../service/topology-port.ts";
+import type { ChannelPort } from "./channel-port.ts";
 
 interface BatcherPort extends Pick<ChannelPort, "hold" | "isOpen"> {
   readonly connection: Pick<ChannelPort["connection"], "unconfirmed" | "lane">;

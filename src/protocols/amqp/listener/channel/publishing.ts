@@ -1,22 +1,22 @@
 /** `basic.publish` with its returns and confirms, and the methods of `confirm` and `tx`. */
 
-import { unreachable } from "../../../../base/assert.js";
-import { QuireError } from "../../../../base/errors.js";
-import { metricsOf } from "../../../../base/metrics/metrics-of.js";
-import type { Counter } from "../../../../base/ports.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { amqpMetrics } from "../../model/amqp-metrics.js";
-import { preconditionFailed } from "../../model/amqp-refusals.js";
-import type { AmqpMessage } from "../../model/message.js";
-import { MessageRouter, type RoutedMessage, usageOf } from "../../service/publish.js";
-import type { RabbitmqCounters } from "../../service/rabbitmq-counters.js";
-import type { Method } from "../codec/methods.js";
-import { AmqpException, REPLY_CODES } from "../reply-codes.js";
-import type { ChannelPort, Handled, PublishingMethod, PublishingPart } from "./channel-port.js";
-import { Confirms } from "./confirms.js";
-import { PublishBatcher, type Refusal } from "./publish-batcher.js";
-import { Transaction } from "./transaction.js";
+import { unreachable } from "../../../../base/assert.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { metricsOf } from "../../../../base/metrics/metrics-of.ts";
+import type { Counter } from "../../../../base/ports.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { amqpMetrics } from "../../model/amqp-metrics.ts";
+import { preconditionFailed } from "../../model/amqp-refusals.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import { MessageRouter, type RoutedMessage, usageOf } from "../../service/publish.ts";
+import type { RabbitmqCounters } from "../../service/rabbitmq-counters.ts";
+import type { Method } from "../codec/methods.ts";
+import { AmqpException, REPLY_CODES } from "../reply-codes.ts";
+import type { ChannelPort, Handled, PublishingMethod, PublishingPart } from "./channel-port.ts";
+import { Confirms } from "./confirms.ts";
+import { PublishBatcher, type Refusal } from "./publish-batcher.ts";
+import { Transaction } from "./transaction.ts";
 
 const DIRECT_REPLY_TO = "amq.rabbitmq.reply-to";
 /** The tag of a message that was published before `confirm.select`. */

@@ -1,6 +1,6 @@
-import type { AmqpName } from "../../model/topology.js";
-import { AmqpException } from "../reply-codes.js";
-import type { ChannelPort } from "./channel-port.js";
+import type { AmqpName } from "../../model/topology.ts";
+import { AmqpException } from "../reply-codes.ts";
+import type { ChannelPort } from "./channel-port.ts";
 
 /** RabbitMQ removes line breaks from names. */
 export const stripped = (name: string): string => name.replace(/[\r\n]/g, "");

@@ -1,11 +1,11 @@
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { preconditionFailed } from "../../model/amqp-refusals.js";
-import type { AmqpMessage } from "../../model/message.js";
-import { decodedBytes, tableBytes } from "../../model/table-codec.js";
-import type { Published } from "../../service/amqp-queue.js";
-import type { Target } from "../../service/crossing/subscribers-target.js";
-import { copyFor, type RoutedMessage } from "../../service/publish.js";
-import type { ChannelPort } from "./channel-port.js";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { preconditionFailed } from "../../model/amqp-refusals.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import { decodedBytes, tableBytes } from "../../model/table-codec.ts";
+import type { Published } from "../../service/amqp-queue.ts";
+import type { Target } from "../../service/crossing/subscribers-target.ts";
+import { copyFor, type RoutedMessage } from "../../service/publish.ts";
+import type { ChannelPort } from "./channel-port.ts";
 
 /** The memory of a copy besides its bytes. */
 const OBJECT_BYTES = 200;

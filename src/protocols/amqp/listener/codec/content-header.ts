@@ -2,13 +2,13 @@
  * Reads and writes the payload of a content header: the class, a weight of 0, the size of the body, a flag for each
  * property, and the properties.
  */
-import type { FieldTable } from "../../model/field-table.js";
-import type { MessageProperties } from "../../model/message.js";
-import { writeShortText } from "../../model/short-text.js";
-import { AmqpException } from "../reply-codes.js";
-import { FieldReader } from "./field-reader.js";
-import { METHODS } from "./methods.js";
-import { writeLonglong, writeSizedTable } from "./write-fields.js";
+import type { FieldTable } from "../../model/field-table.ts";
+import type { MessageProperties } from "../../model/message.ts";
+import { writeShortText } from "../../model/short-text.ts";
+import { AmqpException } from "../reply-codes.ts";
+import { FieldReader } from "./field-reader.ts";
+import { METHODS } from "./methods.ts";
+import { writeLonglong, writeSizedTable } from "./write-fields.ts";
 
 const BASIC_CLASS = METHODS["basic.publish"].classId;
 const FLAGS_AT = 12;

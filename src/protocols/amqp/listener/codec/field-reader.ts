@@ -1,8 +1,8 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { FieldTable } from "../../model/field-table.js";
-import { recurringTextOf } from "../../model/short-text.js";
-import { readTable } from "../../model/table-codec.js";
-import { AmqpException } from "../reply-codes.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { FieldTable } from "../../model/field-table.ts";
+import { recurringTextOf } from "../../model/short-text.ts";
+import { readTable } from "../../model/table-codec.ts";
+import { AmqpException } from "../reply-codes.ts";
 
 const NO_FIELDS: FieldTable = [];
 

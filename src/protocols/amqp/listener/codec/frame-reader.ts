@@ -1,6 +1,6 @@
-import { Fifo } from "../../../../base/algorithms/fifo.js";
-import { AmqpException } from "../reply-codes.js";
-import { FRAME_END, FRAME_HEAD_BYTES, FRAME_OVERHEAD_BYTES, type Frame } from "./frames.js";
+import { Fifo } from "../../../../base/algorithms/fifo.ts";
+import { AmqpException } from "../reply-codes.ts";
+import { FRAME_END, FRAME_HEAD_BYTES, FRAME_OVERHEAD_BYTES, type Frame } from "./frames.ts";
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 

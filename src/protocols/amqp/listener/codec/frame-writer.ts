@@ -1,10 +1,10 @@
-import { KIB } from "../../../../base/limits.js";
-import { headerFrameBytes } from "../../model/message-bytes.js";
-import { writeContentHeader } from "./content-header.js";
-import { FRAME_END, FRAME_HEAD_BYTES, FRAME_OVERHEAD_BYTES, FrameType } from "./frames.js";
-import { methodBytesMax, writeMethod } from "./method-codec.js";
-import type { Content, ContentMethod, Method } from "./methods.js";
-import { shortstrBytesMax } from "./write-fields.js";
+import { KIB } from "../../../../base/limits.ts";
+import { headerFrameBytes } from "../../model/message-bytes.ts";
+import { writeContentHeader } from "./content-header.ts";
+import { FRAME_END, FRAME_HEAD_BYTES, FRAME_OVERHEAD_BYTES, FrameType } from "./frames.ts";
+import { methodBytesMax, writeMethod } from "./method-codec.ts";
+import type { Content, ContentMethod, Method } from "./methods.ts";
+import { shortstrBytesMax } from "./write-fields.ts";
 
 /**
  * A larger body becomes a part of its own, because that is cheaper than a copy. It is below the smallest `frameMax`, so

@@ -1,13 +1,13 @@
 /** Reads and writes the payload of a method frame, by the table in methods.ts. */
 
-import { unreachable } from "../../../../base/assert.js";
-import type { FieldTable } from "../../model/field-table.js";
-import { writeShortText } from "../../model/short-text.js";
-import { tableBytes } from "../../model/table-codec.js";
-import { AmqpException } from "../reply-codes.js";
-import { FieldReader } from "./field-reader.js";
-import { type Domain, METHODS, type Method, type MethodKind } from "./methods.js";
-import { shortstrBytesMax, writeLonglong, writeSizedTable } from "./write-fields.js";
+import { unreachable } from "../../../../base/assert.ts";
+import type { FieldTable } from "../../model/field-table.ts";
+import { writeShortText } from "../../model/short-text.ts";
+import { tableBytes } from "../../model/table-codec.ts";
+import { AmqpException } from "../reply-codes.ts";
+import { FieldReader } from "./field-reader.ts";
+import { type Domain, METHODS, type Method, type MethodKind } from "./methods.ts";
+import { shortstrBytesMax, writeLonglong, writeSizedTable } from "./write-fields.ts";
 
 interface FieldLayout {
   readonly name: string;

@@ -2,8 +2,8 @@
  * The methods of AMQP 0-9-1, with the extensions of RabbitMQ. Fields are in their order on the wire. A name that begins
  * with `_` is a reserved field.
  */
-import type { FieldTable } from "../../model/field-table.js";
-import type { AmqpMessage } from "../../model/message.js";
+import type { FieldTable } from "../../model/field-table.ts";
+import type { AmqpMessage } from "../../model/message.ts";
 
 interface Domains {
   bit: boolean;

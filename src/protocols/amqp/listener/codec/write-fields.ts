@@ -1,6 +1,6 @@
 /** The functions that write return the position after the field. */
-import type { FieldTable } from "../../model/field-table.js";
-import { writeTable } from "../../model/table-codec.js";
+import type { FieldTable } from "../../model/field-table.ts";
+import { writeTable } from "../../model/table-codec.ts";
 
 /** An upper bound, which is cheaper to find than the size. */
 export const shortstrBytesMax = (text: string): number => 1 + 3 * text.length;

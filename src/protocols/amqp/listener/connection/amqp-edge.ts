@@ -1,7 +1,7 @@
-import type { FieldTable } from "../../model/field-table.js";
-import type { ChannelHost } from "../channel/channel.js";
-import type { ServerIdentity } from "../server-properties.js";
-import type { InputBudget } from "./input-memory.js";
+import type { FieldTable } from "../../model/field-table.ts";
+import type { ChannelHost } from "../channel/channel.ts";
+import type { ServerIdentity } from "../server-properties.ts";
+import type { InputBudget } from "./input-memory.ts";
 
 /** The state that the connections of a listener share. */
 export interface AmqpEdge extends Pick<ChannelHost, "routing" | "logger" | "metrics" | "createParts"> {

@@ -1,8 +1,8 @@
-import type { ListedChannel } from "../../service/listed-channels.js";
-import { Channel, type ChannelHost } from "../channel/channel.js";
-import { type Frame, FrameType } from "../codec/frames.js";
-import type { Method } from "../codec/methods.js";
-import { AmqpException } from "../reply-codes.js";
+import type { ListedChannel } from "../../service/listed-channels.ts";
+import { Channel, type ChannelHost } from "../channel/channel.ts";
+import { type Frame, FrameType } from "../codec/frames.ts";
+import type { Method } from "../codec/methods.ts";
+import { AmqpException } from "../reply-codes.ts";
 
 /** The channels of one connection, by their numbers. */
 export class Channels {

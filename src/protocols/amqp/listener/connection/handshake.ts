@@ -1,13 +1,13 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { ClientSession } from "../../../../server/listener/client-session.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { onVhost } from "../../model/amqp-permissions.js";
-import { vhostNotFound } from "../../model/amqp-refusals.js";
-import { type FieldTable, fieldOf } from "../../model/field-table.js";
-import type { Method } from "../codec/methods.js";
-import { AmqpException } from "../reply-codes.js";
-import type { AmqpEdge } from "./amqp-edge.js";
-import { logIn, mechanismsOf } from "./log-in.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { ClientSession } from "../../../../server/listener/client-session.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { onVhost } from "../../model/amqp-permissions.ts";
+import { vhostNotFound } from "../../model/amqp-refusals.ts";
+import { type FieldTable, fieldOf } from "../../model/field-table.ts";
+import type { Method } from "../codec/methods.ts";
+import { AmqpException } from "../reply-codes.ts";
+import type { AmqpEdge } from "./amqp-edge.ts";
+import { logIn, mechanismsOf } from "./log-in.ts";
 
 /** The properties that a client has announced. They contain no slices of read buffers. */
 export interface ClientFacts {

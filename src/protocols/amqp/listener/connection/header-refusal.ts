@@ -1,4 +1,4 @@
-import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
+import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.ts";
 
 /** The headers of AMQP 1.0: plain, with TLS, and with SASL. */
 const VERSION_1_HEADERS = ["414d515000010000", "414d515002010000", "414d515003010000"];

@@ -1,6 +1,6 @@
-import { amqpLimits } from "../../model/amqp-limits.js";
-import type { Method } from "../codec/methods.js";
-import { shortened } from "../reply-codes.js";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import type { Method } from "../codec/methods.ts";
+import { shortened } from "../reply-codes.ts";
 
 export interface HoldsOptions {
   /** Sends a method if the client understands it. */

@@ -1,6 +1,6 @@
-import { KIB } from "../../../../base/limits.js";
-import type { RequestBudget } from "../../../../server/listener/request-budget.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
+import { KIB } from "../../../../base/limits.ts";
+import type { RequestBudget } from "../../../../server/listener/request-budget.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
 
 const STEP_BYTES = 256 * KIB;
 /**

@@ -1,7 +1,7 @@
-import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
-import type { ListenerLimits } from "../../../../server/listener/listener-limits.js";
-import type { InputMemory } from "./input-memory.js";
-import type { Output } from "./output.js";
+import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.ts";
+import type { ListenerLimits } from "../../../../server/listener/listener-limits.ts";
+import type { InputMemory } from "./input-memory.ts";
+import type { Output } from "./output.ts";
 
 export interface Observed {
   /** `closed`: the broker has sent its last method. */

@@ -1,13 +1,13 @@
 /** AMQP's login mechanisms. Each needs only the client's first response. */
 
-import { QuireError } from "../../../../base/errors.js";
-import { shown } from "../../../../base/shown.js";
-import { readPlain } from "../../../../server/listener/sasl/mechanisms.js";
-import type { SessionLogin } from "../../../../server/listener/session-login.js";
-import { type FieldTable, fieldOf } from "../../model/field-table.js";
-import { readTable } from "../../model/table-codec.js";
-import type { Method } from "../codec/methods.js";
-import { AmqpException } from "../reply-codes.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { shown } from "../../../../base/shown.ts";
+import { readPlain } from "../../../../server/listener/sasl/mechanisms.ts";
+import type { SessionLogin } from "../../../../server/listener/session-login.ts";
+import { type FieldTable, fieldOf } from "../../model/field-table.ts";
+import { readTable } from "../../model/table-codec.ts";
+import type { Method } from "../codec/methods.ts";
+import { AmqpException } from "../reply-codes.ts";
 
 interface Password {
   readonly user: string;

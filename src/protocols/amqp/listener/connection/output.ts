@@ -1,8 +1,8 @@
-import { ResponseWriter } from "../../../../server/listener/response-writer.js";
-import type { ByteSocket } from "../../../../server/listener/socket-port.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { FrameWriter } from "../codec/frame-writer.js";
-import type { Content, ContentMethod, Method } from "../codec/methods.js";
+import { ResponseWriter } from "../../../../server/listener/response-writer.ts";
+import type { ByteSocket } from "../../../../server/listener/socket-port.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { FrameWriter } from "../codec/frame-writer.ts";
+import type { Content, ContentMethod, Method } from "../codec/methods.ts";
 
 /** The frames for one client. Those of one turn leave with one system call. */
 export class Output {

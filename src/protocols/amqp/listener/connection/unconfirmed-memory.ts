@@ -1,6 +1,6 @@
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { decodedBytes } from "../../model/table-codec.js";
-import type { RoutedMessage } from "../../service/publish.js";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { decodedBytes } from "../../model/table-codec.ts";
+import type { RoutedMessage } from "../../service/publish.ts";
 
 /** An estimate of the objects that take one message to one queue. */
 const COPY_BYTES = 200;

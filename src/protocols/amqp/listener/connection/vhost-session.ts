@@ -1,18 +1,18 @@
-import { QuireError } from "../../../../base/errors.js";
-import { onAbort } from "../../../../base/on-abort.js";
-import type { ClientSession } from "../../../../server/listener/client-session.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import { onVhost } from "../../model/amqp-permissions.js";
-import type { ChannelHost } from "../channel/channel.js";
-import type { Method, MethodKind } from "../codec/methods.js";
-import { AmqpException } from "../reply-codes.js";
-import { expectsLivePrefetch } from "../server-properties.js";
-import type { AmqpEdge } from "./amqp-edge.js";
-import { Channels } from "./channels.js";
-import { type Agreed, vhostRefused } from "./handshake.js";
-import { Holds } from "./holds.js";
-import { updateSecret } from "./log-in.js";
-import { UnconfirmedMemory } from "./unconfirmed-memory.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { onAbort } from "../../../../base/on-abort.ts";
+import type { ClientSession } from "../../../../server/listener/client-session.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import { onVhost } from "../../model/amqp-permissions.ts";
+import type { ChannelHost } from "../channel/channel.ts";
+import type { Method, MethodKind } from "../codec/methods.ts";
+import { AmqpException } from "../reply-codes.ts";
+import { expectsLivePrefetch } from "../server-properties.ts";
+import type { AmqpEdge } from "./amqp-edge.ts";
+import { Channels } from "./channels.ts";
+import { type Agreed, vhostRefused } from "./handshake.ts";
+import { Holds } from "./holds.ts";
+import { updateSecret } from "./log-in.ts";
+import { UnconfirmedMemory } from "./unconfirmed-memory.ts";
 
 export interface VhostSessionOptions extends Pick<ChannelHost, "output" | "memory" | "fail" | "progressed"> {
   readonly edge: AmqpEdge;

@@ -4,9 +4,9 @@
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { isIP } from "node:net";
-import { hostNameOf } from "../../../../base/address.js";
-import { shown } from "../../../../base/shown.js";
-import { HttpProblem } from "./http-problem.js";
+import { hostNameOf } from "../../../../base/address.ts";
+import { shown } from "../../../../base/shown.ts";
+import { HttpProblem } from "./http-problem.ts";
 
 /** Browsers send `Origin` with every request that can change something. The address bar is allowed. */
 export function checkNotFromPage(headers: IncomingHttpHeaders): void {

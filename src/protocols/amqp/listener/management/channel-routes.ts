@@ -1,15 +1,15 @@
 /** Lists the channels of all brokers for RabbitMQ's tools. */
 
-import { features } from "../../../../base/feature-level.js";
-import { requireFeature } from "../../../../base/refusals.js";
-import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists.js";
-import { shown } from "../../../../base/shown.js";
-import { onVhost } from "../../model/amqp-permissions.js";
-import type { ListedChannel } from "../../service/listed-channels.js";
-import { channelDetails, existingConnection } from "./connection-routes.js";
-import { type Answer, notFound } from "./http-problem.js";
-import { listedByName, withColumns } from "./list-query.js";
-import { type ApiRequest, DESCRIBE_CLUSTER, laneOf, may, type Routes } from "./route.js";
+import { features } from "../../../../base/feature-level.ts";
+import { requireFeature } from "../../../../base/refusals.ts";
+import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists.ts";
+import { shown } from "../../../../base/shown.ts";
+import { onVhost } from "../../model/amqp-permissions.ts";
+import type { ListedChannel } from "../../service/listed-channels.ts";
+import { channelDetails, existingConnection } from "./connection-routes.ts";
+import { type Answer, notFound } from "./http-problem.ts";
+import { listedByName, withColumns } from "./list-query.ts";
+import { type ApiRequest, DESCRIBE_CLUSTER, laneOf, may, type Routes } from "./route.ts";
 
 export const channelRoutes: Routes = {
   "GET channels": (request) => listChannels(request, () => true),

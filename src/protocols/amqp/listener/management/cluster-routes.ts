@@ -1,16 +1,16 @@
 /** The overview and health checks. */
 
-import { portOf, splitAddress } from "../../../../base/address.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { shown } from "../../../../base/shown.js";
-import { nodeName } from "../../model/node-name.js";
-import { listObjects } from "../../service/definitions/list-objects.js";
-import { UserAccess } from "../../service/definitions/user-access.js";
-import { connectionsPage } from "./connection-routes.js";
-import { type Answer, badRequest, NO_CONTENT, ok } from "./http-problem.js";
-import { listedByName, withColumns } from "./list-query.js";
-import { QueueSums, visitQueues } from "./queue-sums.js";
-import { ALTER_CLUSTER, type ApiRequest, DESCRIBE_CLUSTER, may, type Routes } from "./route.js";
+import { portOf, splitAddress } from "../../../../base/address.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { shown } from "../../../../base/shown.ts";
+import { nodeName } from "../../model/node-name.ts";
+import { listObjects } from "../../service/definitions/list-objects.ts";
+import { UserAccess } from "../../service/definitions/user-access.ts";
+import { connectionsPage } from "./connection-routes.ts";
+import { type Answer, badRequest, NO_CONTENT, ok } from "./http-problem.ts";
+import { listedByName, withColumns } from "./list-query.ts";
+import { QueueSums, visitQueues } from "./queue-sums.ts";
+import { ALTER_CLUSTER, type ApiRequest, DESCRIBE_CLUSTER, may, type Routes } from "./route.ts";
 
 const HEALTHY = ok({ status: "ok" });
 

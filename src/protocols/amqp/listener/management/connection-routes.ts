@@ -1,29 +1,29 @@
 /** The connections and consumers of all brokers. */
 
-import { onQueue } from "../../../../base/access/scoped-rule-names.js";
-import { splitAddress } from "../../../../base/address.js";
-import { groupBy } from "../../../../base/algorithms/group-by.js";
+import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
+import { splitAddress } from "../../../../base/address.ts";
+import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import type {
   ConnectionDescription,
   ConnectionSelection,
-} from "../../../../base/connections/connection-description.js";
-import { connectionNotFound, isConnectionId } from "../../../../base/connections/connection-id.js";
-import { type ConnectionPlace, placeOf } from "../../../../base/connections/connection-query.js";
-import { QuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import type { NodeId } from "../../../../base/ids.js";
-import { requireFeature } from "../../../../base/refusals.js";
-import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists.js";
-import { audited } from "../../../../server/routing/audited.js";
-import { closeConnection, listConnections } from "../../../../server/routing/connections.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { onVhost } from "../../model/amqp-permissions.js";
-import { nodeName } from "../../model/node-name.js";
-import type { ListedConnection } from "../../service/listed-channels.js";
-import type { ListedConsumer } from "../../service/listed-consumers.js";
-import { type Answer, NO_CONTENT } from "./http-problem.js";
-import { listed, listedByName, withColumns } from "./list-query.js";
-import { ALTER_CLUSTER, type ApiRequest, DESCRIBE_CLUSTER, isExact, laneOf, may, type Routes } from "./route.js";
+} from "../../../../base/connections/connection-description.ts";
+import { connectionNotFound, isConnectionId } from "../../../../base/connections/connection-id.ts";
+import { type ConnectionPlace, placeOf } from "../../../../base/connections/connection-query.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import { requireFeature } from "../../../../base/refusals.ts";
+import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists.ts";
+import { audited } from "../../../../server/routing/audited.ts";
+import { closeConnection, listConnections } from "../../../../server/routing/connections.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { onVhost } from "../../model/amqp-permissions.ts";
+import { nodeName } from "../../model/node-name.ts";
+import type { ListedConnection } from "../../service/listed-channels.ts";
+import type { ListedConsumer } from "../../service/listed-consumers.ts";
+import { type Answer, NO_CONTENT } from "./http-problem.ts";
+import { listed, listedByName, withColumns } from "./list-query.ts";
+import { ALTER_CLUSTER, type ApiRequest, DESCRIBE_CLUSTER, isExact, laneOf, may, type Routes } from "./route.ts";
 
 const PAGE = 1_000;
 /** The name of a client without a login. */

@@ -1,15 +1,15 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { QuireError } from "../../../../base/errors.js";
-import { onAbort } from "../../../../base/on-abort.js";
-import { jsonInTurns } from "../../../../base/scheduler/long-lists.js";
-import { abortable } from "../../../../base/waiting.js";
-import type { ClientSession } from "../../../../server/listener/client-session.js";
-import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
-import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.js";
-import type { ListenerLimits } from "../../../../server/listener/listener-limits.js";
-import type { RequestBudget } from "../../../../server/listener/request-budget.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { type Answer, answerOfError, HttpProblem } from "./http-problem.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { onAbort } from "../../../../base/on-abort.ts";
+import { jsonInTurns } from "../../../../base/scheduler/long-lists.ts";
+import { abortable } from "../../../../base/waiting.ts";
+import type { ClientSession } from "../../../../server/listener/client-session.ts";
+import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.ts";
+import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.ts";
+import type { ListenerLimits } from "../../../../server/listener/listener-limits.ts";
+import type { RequestBudget } from "../../../../server/listener/request-budget.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { type Answer, answerOfError, HttpProblem } from "./http-problem.ts";
 
 export interface HttpRequest extends Pick<IncomingMessage, "method" | "url" | "headers"> {
   readonly session: ClientSession;

@@ -1,4 +1,4 @@
-import { type GrpcStatusName, toQuireError } from "../../../../base/errors.js";
+import { type GrpcStatusName, toQuireError } from "../../../../base/errors.ts";
 
 /** A refusal for which no `QuireError` exists. */
 export class HttpProblem extends Error {

@@ -2,11 +2,11 @@
  * The query parameters that all lists take: `name` with `use_regex`, `sort`, `sort_reverse`, `columns`, `page` and
  * `page_size`.
  */
-import { filterInTurns, mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.js";
-import { wholeNumber } from "../../model/json-fields.js";
-import { namePattern, patternProblem } from "../../state/name-pattern.js";
-import { type Answer, badRequest, ok } from "./http-problem.js";
-import { type ApiRequest, laneOf } from "./route.js";
+import { filterInTurns, mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.ts";
+import { wholeNumber } from "../../model/json-fields.ts";
+import { namePattern, patternProblem } from "../../state/name-pattern.ts";
+import { type Answer, badRequest, ok } from "./http-problem.ts";
+import { type ApiRequest, laneOf } from "./route.ts";
 
 const PAGE_SIZE = 100;
 const PAGE_SIZE_MAX = 500;

@@ -1,26 +1,26 @@
 import { createServer } from "node:http";
-import { splitBasic } from "../../../../base/access/basic-credentials.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { Listener, ListenerParts } from "../../../../server/listener/listener.js";
-import type { SessionLogin } from "../../../../server/listener/session-login.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { onVhost } from "../../model/amqp-permissions.js";
-import { vhostNotFound } from "../../model/amqp-refusals.js";
-import { shortText } from "../../model/json-fields.js";
-import { logInAs } from "../connection/log-in.js";
-import { checkHost, checkNotFromPage } from "./browser-rules.js";
-import { channelRoutes } from "./channel-routes.js";
-import { clusterRoutes } from "./cluster-routes.js";
-import { connectionRoutes } from "./connection-routes.js";
-import { HttpConnection, type HttpRequest } from "./http-connection.js";
-import { type Answer, denied, HttpProblem } from "./http-problem.js";
-import { messageRoutes } from "./message-routes.js";
-import { nodeRoutes } from "./node-routes.js";
-import { queueRoutes } from "./queue-routes.js";
-import { readJson } from "./read-json.js";
-import { ALTER_CLUSTER, findRoute, isExact, type ManagedBroker, type Routes } from "./route.js";
-import { topologyRoutes } from "./topology-routes.js";
-import { userRoutes } from "./user-routes.js";
+import { splitBasic } from "../../../../base/access/basic-credentials.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Listener, ListenerParts } from "../../../../server/listener/listener.ts";
+import type { SessionLogin } from "../../../../server/listener/session-login.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { onVhost } from "../../model/amqp-permissions.ts";
+import { vhostNotFound } from "../../model/amqp-refusals.ts";
+import { shortText } from "../../model/json-fields.ts";
+import { logInAs } from "../connection/log-in.ts";
+import { checkHost, checkNotFromPage } from "./browser-rules.ts";
+import { channelRoutes } from "./channel-routes.ts";
+import { clusterRoutes } from "./cluster-routes.ts";
+import { connectionRoutes } from "./connection-routes.ts";
+import { HttpConnection, type HttpRequest } from "./http-connection.ts";
+import { type Answer, denied, HttpProblem } from "./http-problem.ts";
+import { messageRoutes } from "./message-routes.ts";
+import { nodeRoutes } from "./node-routes.ts";
+import { queueRoutes } from "./queue-routes.ts";
+import { readJson } from "./read-json.ts";
+import { ALTER_CLUSTER, findRoute, isExact, type ManagedBroker, type Routes } from "./route.ts";
+import { topologyRoutes } from "./topology-routes.ts";
+import { userRoutes } from "./user-routes.ts";
 
 const LOGIN_MESSAGES = {
   credentialsRequired: "this broker requires a login; send a user and a password with basic authentication",

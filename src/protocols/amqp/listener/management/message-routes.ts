@@ -1,17 +1,17 @@
 /** Publishes and gets single messages, for scripts and for people who debug. */
 
 import { isUtf8 } from "node:buffer";
-import { audited } from "../../../../server/routing/audited.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { objectOf, shortText, wholeNumber } from "../../model/json-fields.js";
-import { messageBytes } from "../../model/message-bytes.js";
-import { jsonOfProperties, propertiesOfJson } from "../../model/properties-json.js";
-import type { Delivery } from "../../service/amqp-queue.js";
-import { getMessages } from "../../service/messages/get-messages.js";
-import { publishMessage } from "../../service/publish.js";
-import { badRequest, ok } from "./http-problem.js";
-import { oneOf, type Routes } from "./route.js";
-import { exchangeAt } from "./topology-routes.js";
+import { audited } from "../../../../server/routing/audited.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { objectOf, shortText, wholeNumber } from "../../model/json-fields.ts";
+import { messageBytes } from "../../model/message-bytes.ts";
+import { jsonOfProperties, propertiesOfJson } from "../../model/properties-json.ts";
+import type { Delivery } from "../../service/amqp-queue.ts";
+import { getMessages } from "../../service/messages/get-messages.ts";
+import { publishMessage } from "../../service/publish.ts";
+import { badRequest, ok } from "./http-problem.ts";
+import { oneOf, type Routes } from "./route.ts";
+import { exchangeAt } from "./topology-routes.ts";
 
 const DISPOSITIONS = {
   ack_requeue_true: "requeue",

@@ -1,10 +1,10 @@
 /** Shows the brokers as RabbitMQ's nodes. */
 
-import { shown } from "../../../../base/shown.js";
-import { nodeName } from "../../model/node-name.js";
-import { notFound } from "./http-problem.js";
-import { listedByName, withColumns } from "./list-query.js";
-import { type ApiRequest, DESCRIBE_CLUSTER, type Routes } from "./route.js";
+import { shown } from "../../../../base/shown.ts";
+import { nodeName } from "../../model/node-name.ts";
+import { notFound } from "./http-problem.ts";
+import { listedByName, withColumns } from "./list-query.ts";
+import { type ApiRequest, DESCRIBE_CLUSTER, type Routes } from "./route.ts";
 
 export const nodeRoutes: Routes = {
   "GET nodes": async (request) => await listedByName(await nodesJson(request), request),

@@ -1,18 +1,18 @@
-import { onQueue } from "../../../../base/access/scoped-rule-names.js";
-import { mapInTurns } from "../../../../base/scheduler/long-lists.js";
-import { audited } from "../../../../server/routing/audited.js";
-import { reportQueues } from "../../../../server/routing/queues/queue-groups.js";
-import { lifetimeCounts } from "../../../../server/statistics/lifetime-counts.js";
-import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
-import { queueJson } from "../../model/definitions-json.js";
-import { nodeName } from "../../model/node-name.js";
-import { tableOfJson } from "../../model/table-json.js";
-import { type CountedQueue, describeQueues, queueDescriber } from "../../service/definitions/describe-queues.js";
-import { listObjects } from "../../service/definitions/list-objects.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import { type Answer, declared, NO_CONTENT } from "./http-problem.js";
-import { listed, nameFilterOf, withColumns } from "./list-query.js";
-import { type ApiRequest, entryOf, laneOf, type Routes } from "./route.js";
+import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
+import { mapInTurns } from "../../../../base/scheduler/long-lists.ts";
+import { audited } from "../../../../server/routing/audited.ts";
+import { reportQueues } from "../../../../server/routing/queues/queue-groups.ts";
+import { lifetimeCounts } from "../../../../server/statistics/lifetime-counts.ts";
+import { amqpQueueNotFound } from "../../model/amqp-refusals.ts";
+import { queueJson } from "../../model/definitions-json.ts";
+import { nodeName } from "../../model/node-name.ts";
+import { tableOfJson } from "../../model/table-json.ts";
+import { type CountedQueue, describeQueues, queueDescriber } from "../../service/definitions/describe-queues.ts";
+import { listObjects } from "../../service/definitions/list-objects.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import { type Answer, declared, NO_CONTENT } from "./http-problem.ts";
+import { listed, nameFilterOf, withColumns } from "./list-query.ts";
+import { type ApiRequest, entryOf, laneOf, type Routes } from "./route.ts";
 
 export const queueRoutes: Routes = {
   "GET queues/detailed": listQueues,

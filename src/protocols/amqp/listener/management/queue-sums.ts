@@ -1,7 +1,7 @@
 /** Sums the numbers of queues for the overview and the virtual hosts, in one pass over the shared statistics. */
-import { type CountedQueue, queueDescriber } from "../../service/definitions/describe-queues.js";
-import { listObjects } from "../../service/definitions/list-objects.js";
-import { type ApiRequest, laneOf } from "./route.js";
+import { type CountedQueue, queueDescriber } from "../../service/definitions/describe-queues.ts";
+import { listObjects } from "../../service/definitions/list-objects.ts";
+import { type ApiRequest, laneOf } from "./route.ts";
 
 export class QueueSums {
   queues = 0;

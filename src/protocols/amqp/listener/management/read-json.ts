@@ -1,5 +1,5 @@
-import { isJsonObject } from "../../../../base/is-json-object.js";
-import { badRequest, HttpProblem } from "./http-problem.js";
+import { isJsonObject } from "../../../../base/is-json-object.ts";
+import { badRequest, HttpProblem } from "./http-problem.ts";
 
 const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = Buffer.from('"\\,[{');
 

@@ -1,16 +1,16 @@
 /** The input of a route, and the matching of paths to routes. */
 
-import type { Permission } from "../../../../base/access/access.js";
-import type { Lane } from "../../../../base/scheduler/scheduler.js";
-import { shown } from "../../../../base/shown.js";
-import type { ListenerPort } from "../../../../server/listener/listener.js";
-import type { LocalConnections } from "../../../../server/routing/connections.js";
-import type { Statistics } from "../../../../server/statistics/statistics.js";
-import { type FileEntry, type ListName, readDefinitions } from "../../model/definitions-file.js";
-import type { AmqpName } from "../../model/topology.js";
-import type { AmqpRouting } from "../../service/amqp-routing.js";
-import type { TopologyCall } from "../../service/topology-port.js";
-import { type Answer, badRequest, HttpProblem, notFound } from "./http-problem.js";
+import type { Permission } from "../../../../base/access/access.ts";
+import type { Lane } from "../../../../base/scheduler/scheduler.ts";
+import { shown } from "../../../../base/shown.ts";
+import type { ListenerPort } from "../../../../server/listener/listener.ts";
+import type { LocalConnections } from "../../../../server/routing/connections.ts";
+import type { Statistics } from "../../../../server/statistics/statistics.ts";
+import { type FileEntry, type ListName, readDefinitions } from "../../model/definitions-file.ts";
+import type { AmqpName } from "../../model/topology.ts";
+import type { AmqpRouting } from "../../service/amqp-routing.ts";
+import type { TopologyCall } from "../../service/topology-port.ts";
+import { type Answer, badRequest, HttpProblem, notFound } from "./http-problem.ts";
 
 export interface ManagedBroker {
   readonly routing: AmqpRouting;

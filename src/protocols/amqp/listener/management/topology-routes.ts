@@ -4,17 +4,17 @@
  */
 
 import { createHash } from "node:crypto";
-import { features, supports } from "../../../../base/feature-level.js";
-import { filterInTurns, mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.js";
-import { DEFAULT_EXCHANGE_NAME, onExchange } from "../../model/amqp-permissions.js";
-import { describeObject, exchangeNotFound } from "../../model/amqp-refusals.js";
-import { bindingKey } from "../../model/binding-key.js";
-import { defaultQueueTypeOf, textsOf } from "../../model/definitions-file.js";
-import { bindingJson, exchangeJson, policyJson, vhostJson } from "../../model/definitions-json.js";
-import { type AmqpKind, compareNames } from "../../model/descriptions.js";
-import { exchangeTypeOf } from "../../model/exchange-rules.js";
-import { bytesOf } from "../../model/short-text.js";
-import { tableOfJson } from "../../model/table-json.js";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { filterInTurns, mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.ts";
+import { DEFAULT_EXCHANGE_NAME, onExchange } from "../../model/amqp-permissions.ts";
+import { describeObject, exchangeNotFound } from "../../model/amqp-refusals.ts";
+import { bindingKey } from "../../model/binding-key.ts";
+import { defaultQueueTypeOf, textsOf } from "../../model/definitions-file.ts";
+import { bindingJson, exchangeJson, policyJson, vhostJson } from "../../model/definitions-json.ts";
+import { type AmqpKind, compareNames } from "../../model/descriptions.ts";
+import { exchangeTypeOf } from "../../model/exchange-rules.ts";
+import { bytesOf } from "../../model/short-text.ts";
+import { tableOfJson } from "../../model/table-json.ts";
 import {
   type AmqpName,
   type BindingSpec,
@@ -23,18 +23,18 @@ import {
   type PolicySpec,
   QUEUE_TYPES,
   type VhostSpec,
-} from "../../model/topology.js";
-import { declareObject } from "../../service/definitions/change-objects.js";
-import { deleteVhostWithPermissions } from "../../service/definitions/change-permissions.js";
-import { exportDefinitions } from "../../service/definitions/export-definitions.js";
-import { importDefinitions } from "../../service/definitions/import-definitions.js";
-import { listObjects } from "../../service/definitions/list-objects.js";
-import type { IgnoredSettings } from "../../service/ignored-settings.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import { type Answer, badRequest, declared, NO_CONTENT, notFound, ok } from "./http-problem.js";
-import { listed, listedByName, withColumns } from "./list-query.js";
-import { QueueSums, visitQueues } from "./queue-sums.js";
-import { type ApiRequest, entryOf, isExact, laneOf, oneOf, type Routes } from "./route.js";
+} from "../../model/topology.ts";
+import { declareObject } from "../../service/definitions/change-objects.ts";
+import { deleteVhostWithPermissions } from "../../service/definitions/change-permissions.ts";
+import { exportDefinitions } from "../../service/definitions/export-definitions.ts";
+import { importDefinitions } from "../../service/definitions/import-definitions.ts";
+import { listObjects } from "../../service/definitions/list-objects.ts";
+import type { IgnoredSettings } from "../../service/ignored-settings.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import { type Answer, badRequest, declared, NO_CONTENT, notFound, ok } from "./http-problem.ts";
+import { listed, listedByName, withColumns } from "./list-query.ts";
+import { QueueSums, visitQueues } from "./queue-sums.ts";
+import { type ApiRequest, entryOf, isExact, laneOf, oneOf, type Routes } from "./route.ts";
 
 const REPORTED_MAX = 10;
 

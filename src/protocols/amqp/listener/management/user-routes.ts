@@ -1,23 +1,23 @@
 /** Users, permissions and limits. As in the general API, reading needs describe on the cluster, and changing alter. */
 
-import { mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.js";
-import { shown } from "../../../../base/shown.js";
-import { newestAccess } from "../../../../server/routing/access.js";
-import { vhostLimitsJson } from "../../model/definitions-json.js";
-import { compareNames } from "../../model/descriptions.js";
-import { shortText, wholeNumber } from "../../model/json-fields.js";
-import { detailsOfLimits, type NamedLimits, USER_LIMITS, VHOST_LIMITS } from "../../model/vhost-details.js";
+import { mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.ts";
+import { shown } from "../../../../base/shown.ts";
+import { newestAccess } from "../../../../server/routing/access.ts";
+import { vhostLimitsJson } from "../../model/definitions-json.ts";
+import { compareNames } from "../../model/descriptions.ts";
+import { shortText, wholeNumber } from "../../model/json-fields.ts";
+import { detailsOfLimits, type NamedLimits, USER_LIMITS, VHOST_LIMITS } from "../../model/vhost-details.ts";
 import {
   clearPermission,
   clearTopicPermissions,
   setPermission,
   setTopicPermission,
-} from "../../service/definitions/change-permissions.js";
-import { accessOf, changeAudited, setUser, setUserLimits } from "../../service/definitions/change-users.js";
-import { listObjects } from "../../service/definitions/list-objects.js";
-import { UserAccess, vhostsByRuleName } from "../../service/definitions/user-access.js";
-import { type Answer, badRequest, declared, NO_CONTENT, notFound } from "./http-problem.js";
-import { listed, listedByName, withColumns } from "./list-query.js";
+} from "../../service/definitions/change-permissions.ts";
+import { accessOf, changeAudited, setUser, setUserLimits } from "../../service/definitions/change-users.ts";
+import { listObjects } from "../../service/definitions/list-objects.ts";
+import { UserAccess, vhostsByRuleName } from "../../service/definitions/user-access.ts";
+import { type Answer, badRequest, declared, NO_CONTENT, notFound } from "./http-problem.ts";
+import { listed, listedByName, withColumns } from "./list-query.ts";
 import {
   ALTER_CLUSTER,
   type ApiRequest,
@@ -27,7 +27,7 @@ import {
   laneOf,
   oneOf,
   type Routes,
-} from "./route.js";
+} from "./route.ts";
 
 const routes: Routes = {
   "GET users": async (request) => await listedByName(await ofAllUsers(request, userJson), request),

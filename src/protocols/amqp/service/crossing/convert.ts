@@ -1,12 +1,12 @@
 /** Converts the messages that come from MQTT or go to it, like the MQTT plugin of RabbitMQ 4.2. Pure. */
 import { isUtf8 } from "node:buffer";
-import { queueLimits } from "../../../../base/limits.js";
-import type { CrossingMessage, MessageForExchange } from "../../../../server/routing/crossing.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { type FieldValue, fieldOf, textField } from "../../model/field-table.js";
-import type { AmqpMessage, MessageProperties } from "../../model/message.js";
-import { byteLengthOf, bytesOf, hasEscapedBytes } from "../../model/short-text.js";
-import { jsonOfField } from "../../model/table-json.js";
+import { queueLimits } from "../../../../base/limits.ts";
+import type { CrossingMessage, MessageForExchange } from "../../../../server/routing/crossing.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { type FieldValue, fieldOf, textField } from "../../model/field-table.ts";
+import type { AmqpMessage, MessageProperties } from "../../model/message.ts";
+import { byteLengthOf, bytesOf, hasEscapedBytes } from "../../model/short-text.ts";
+import { jsonOfField } from "../../model/table-json.ts";
 
 const RESPONSE_HEADER = "x-reply-to-topic";
 /** For correlation data that is no short text. */

@@ -1,15 +1,15 @@
-import type { Permission } from "../../../../base/access/access.js";
-import type { QuireError } from "../../../../base/errors.js";
-import type { JoinedSubscribers } from "../../../../server/routing/crossing.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import { preconditionFailed } from "../../model/amqp-refusals.js";
-import type { AmqpMessage } from "../../model/message.js";
-import { delayMsOf } from "../../model/message-delay.js";
-import { routingKeysOf } from "../../model/routing-keys.js";
-import type { AmqpName } from "../../model/topology.js";
-import type { AmqpQueue, Published, Refusals } from "../amqp-queue.js";
-import type { Route } from "../topology-port.js";
-import { nameOf, outgoingMessage } from "./convert.js";
+import type { Permission } from "../../../../base/access/access.ts";
+import type { QuireError } from "../../../../base/errors.ts";
+import type { JoinedSubscribers } from "../../../../server/routing/crossing.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import { preconditionFailed } from "../../model/amqp-refusals.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import { delayMsOf } from "../../model/message-delay.ts";
+import { routingKeysOf } from "../../model/routing-keys.ts";
+import type { AmqpName } from "../../model/topology.ts";
+import type { AmqpQueue, Published, Refusals } from "../amqp-queue.ts";
+import type { Route } from "../topology-port.ts";
+import { nameOf, outgoingMessage } from "./convert.ts";
 
 /** A queue, or the subscribers of MQTT. */
 export type Target = AmqpQueue | SubscribersTarget;

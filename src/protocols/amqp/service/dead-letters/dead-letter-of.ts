@@ -1,5 +1,5 @@
 /** Turns a message into its dead letter, with the headers of https://www.rabbitmq.com/docs/dlx. Pure. */
-import type { DeathReason } from "../../model/death-reason.js";
+import type { DeathReason } from "../../model/death-reason.ts";
 import {
   type Field,
   type FieldTable,
@@ -10,9 +10,9 @@ import {
   stringOf,
   textField,
   withField,
-} from "../../model/field-table.js";
-import type { AmqpMessage } from "../../model/message.js";
-import { copiesOf, keysIn } from "../../model/routing-keys.js";
+} from "../../model/field-table.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import { copiesOf, keysIn } from "../../model/routing-keys.ts";
 
 export interface Death {
   readonly queue: string;

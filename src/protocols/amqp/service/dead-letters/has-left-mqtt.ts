@@ -1,8 +1,8 @@
-import type { Routing } from "../../../../server/routing/routing.js";
-import { fieldOf } from "../../model/field-table.js";
-import type { AmqpMessage } from "../../model/message.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import { queuesOfDeaths } from "./dead-letter-of.js";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import { fieldOf } from "../../model/field-table.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import { queuesOfDeaths } from "./dead-letter-of.ts";
 
 /** The stored header with the QoS of an MQTT message. */
 const QOS_HEADER = "mqtt-qos";

@@ -3,29 +3,29 @@
  * imported user that a restore has created without its password gets it again.
  */
 
-import type { Permission } from "../../../../base/access/access.js";
-import { isRuleName } from "../../../../base/access/rule-names.js";
-import { groupBy } from "../../../../base/algorithms/group-by.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { accessLimits } from "../../../../base/limits.js";
-import { shown } from "../../../../base/shown.js";
-import { neverHadPassword } from "../../../../core/cluster/access-info.js";
+import type { Permission } from "../../../../base/access/access.ts";
+import { isRuleName } from "../../../../base/access/rule-names.ts";
+import { groupBy } from "../../../../base/algorithms/group-by.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { accessLimits } from "../../../../base/limits.ts";
+import { shown } from "../../../../base/shown.ts";
+import { neverHadPassword } from "../../../../core/cluster/access-info.ts";
 import {
   importedVerifier,
   isOfEmptyPassword,
   readSaltedHash,
   type SaltedHash,
   saltedHashOf,
-} from "../../../../server/security/logins/imported-password.js";
-import { keyDerivations } from "../../../../server/security/logins/key-derivations.js";
-import { sourceOf } from "../../../../server/security/logins/source-of.js";
-import { listsAllow, ruleListsOf } from "../../../../server/security/user-permissions.js";
-import type { FileEntry } from "../../model/definitions-file.js";
-import { enforceable, setTopicPermission } from "./change-permissions.js";
-import { accessOf, changeAudited, replaceRules, userNameProblem } from "./change-users.js";
-import { type Grant, keyOfRule, permissionGrants, rulesFor, TAGS, tagGrants, topicDenials } from "./grants.js";
-import { type Decision, type Importing, joined, type Step, type Subject, skipped } from "./import-step.js";
-import { IMPORTED_PASSWORD_KEY, type TopicPermission, tagsNote } from "./user-access.js";
+} from "../../../../server/security/logins/imported-password.ts";
+import { keyDerivations } from "../../../../server/security/logins/key-derivations.ts";
+import { sourceOf } from "../../../../server/security/logins/source-of.ts";
+import { listsAllow, ruleListsOf } from "../../../../server/security/user-permissions.ts";
+import type { FileEntry } from "../../model/definitions-file.ts";
+import { enforceable, setTopicPermission } from "./change-permissions.ts";
+import { accessOf, changeAudited, replaceRules, userNameProblem } from "./change-users.ts";
+import { type Grant, keyOfRule, permissionGrants, rulesFor, TAGS, tagGrants, topicDenials } from "./grants.ts";
+import { type Decision, type Importing, joined, type Step, type Subject, skipped } from "./import-step.ts";
+import { IMPORTED_PASSWORD_KEY, type TopicPermission, tagsNote } from "./user-access.ts";
 
 export const userSteps = (importing: Importing): Step[] =>
   importing.file.users.map((user) => ({

@@ -3,29 +3,29 @@
  * missing, because the name may be misspelt.
  */
 
-import type { Authors } from "../../../../base/access/authors.js";
-import { unreachable } from "../../../../base/assert.js";
-import { QuireError } from "../../../../base/errors.js";
-import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
-import { runSliced } from "../../../../base/scheduler/sliced.js";
-import { shown } from "../../../../base/shown.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
+import type { Authors } from "../../../../base/access/authors.ts";
+import { unreachable } from "../../../../base/assert.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { filterInTurns } from "../../../../base/scheduler/long-lists.ts";
+import { runSliced } from "../../../../base/scheduler/sliced.ts";
+import { shown } from "../../../../base/shown.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
 import {
   amqpQueueNotFound,
   describeObject,
   exchangeNotFound,
   preconditionFailed,
   vhostNotFound,
-} from "../../model/amqp-refusals.js";
-import { type AmqpObject, bindingName } from "../../model/descriptions.js";
-import { exchangeTypeOf } from "../../model/exchange-rules.js";
-import { isTemporary } from "../../model/queue-rules.js";
-import type { AmqpQueueSpec, BindingSpec, ExchangeSpec } from "../../model/topology.js";
-import type { ExistingTopic } from "../../state/amqp-info.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { checkShortText } from "../topology/requests.js";
-import type { QueueDeletion, TopologyCall } from "../topology-port.js";
-import { deleteVhostWithPermissions } from "./change-permissions.js";
+} from "../../model/amqp-refusals.ts";
+import { type AmqpObject, bindingName } from "../../model/descriptions.ts";
+import { exchangeTypeOf } from "../../model/exchange-rules.ts";
+import { isTemporary } from "../../model/queue-rules.ts";
+import type { AmqpQueueSpec, BindingSpec, ExchangeSpec } from "../../model/topology.ts";
+import type { ExistingTopic } from "../../state/amqp-info.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { checkShortText } from "../topology/requests.ts";
+import type { QueueDeletion, TopologyCall } from "../topology-port.ts";
+import { deleteVhostWithPermissions } from "./change-permissions.ts";
 
 /** Checks what AMQP's frames guarantee for the requests of clients. @throws QuireError PRECONDITION_FAILED */
 export function checkNames({ kind, spec }: AmqpObject): void {

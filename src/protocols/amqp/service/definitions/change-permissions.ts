@@ -1,17 +1,17 @@
 /** Sets and clears the permissions of a user in a virtual host. change-users.ts says what the caller must do first. */
-import type { AccessRule } from "../../../../base/access/access.js";
-import { ownCall } from "../../../../base/call-context.js";
-import { toQuireError } from "../../../../base/errors.js";
-import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
-import { shown } from "../../../../base/shown.js";
-import { newestAccess } from "../../../../server/routing/access.js";
-import { mapSome } from "../../../../server/routing/map-some.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { onVhost } from "../../model/amqp-permissions.js";
-import type { FileEntry } from "../../model/definitions-file.js";
-import { checkVhostDeletion } from "../rights/denied-changes.js";
-import { type Changing, checkChangeable, invalid, type Replacement, replaceRules } from "./change-users.js";
-import { allowsAllKeys, permissionGrants, tagGrants, topicDenials } from "./grants.js";
+import type { AccessRule } from "../../../../base/access/access.ts";
+import { ownCall } from "../../../../base/call-context.ts";
+import { toQuireError } from "../../../../base/errors.ts";
+import { filterInTurns } from "../../../../base/scheduler/long-lists.ts";
+import { shown } from "../../../../base/shown.ts";
+import { newestAccess } from "../../../../server/routing/access.ts";
+import { mapSome } from "../../../../server/routing/map-some.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { onVhost } from "../../model/amqp-permissions.ts";
+import type { FileEntry } from "../../model/definitions-file.ts";
+import { checkVhostDeletion } from "../rights/denied-changes.ts";
+import { type Changing, checkChangeable, invalid, type Replacement, replaceRules } from "./change-users.ts";
+import { allowsAllKeys, permissionGrants, tagGrants, topicDenials } from "./grants.ts";
 import {
   denialsOf,
   hasNoteOn,
@@ -20,7 +20,7 @@ import {
   tagsNote,
   topicNote,
   type UserAccess,
-} from "./user-access.js";
+} from "./user-access.ts";
 
 /**
  * Returns a sentence for each expression that is narrowed. Refuses one that would lose the names that it was written

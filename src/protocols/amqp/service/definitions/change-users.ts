@@ -3,35 +3,35 @@
  * checks alter on the cluster, and catches up with the users first.
  */
 
-import type { AccessRule } from "../../../../base/access/access.js";
-import { isStoredName, STORED_NAMES } from "../../../../base/access/access-names.js";
-import { isRuleName } from "../../../../base/access/rule-names.js";
-import type { CallContext } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { accessLimits } from "../../../../base/limits.js";
-import { requireFeature } from "../../../../base/refusals.js";
-import { shown } from "../../../../base/shown.js";
-import type { AccessCommand, SetUser } from "../../../../core/cluster/access-info.js";
-import { changeAccess, newestAccess } from "../../../../server/routing/access.js";
-import { audited } from "../../../../server/routing/audited.js";
+import type { AccessRule } from "../../../../base/access/access.ts";
+import { isStoredName, STORED_NAMES } from "../../../../base/access/access-names.ts";
+import { isRuleName } from "../../../../base/access/rule-names.ts";
+import type { CallContext } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { accessLimits } from "../../../../base/limits.ts";
+import { requireFeature } from "../../../../base/refusals.ts";
+import { shown } from "../../../../base/shown.ts";
+import type { AccessCommand, SetUser } from "../../../../core/cluster/access-info.ts";
+import { changeAccess, newestAccess } from "../../../../server/routing/access.ts";
+import { audited } from "../../../../server/routing/audited.ts";
 import {
   importedVerifier,
   isOfEmptyPassword,
   readSaltedHash,
-} from "../../../../server/security/logins/imported-password.js";
-import { keyDerivations } from "../../../../server/security/logins/key-derivations.js";
-import { verifiersFor } from "../../../../server/security/logins/password-verifiers.js";
-import { sourceOf } from "../../../../server/security/logins/source-of.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import type { FileEntry } from "../../model/definitions-file.js";
-import { limitNotes } from "../../model/user-limits.js";
-import type { NamedLimits } from "../../model/vhost-details.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { retrying } from "../topology/stored-changes.js";
-import { type Grant, keyOfRule, rulesFor, tagGrants, tagOfRule } from "./grants.js";
-import { tagsNote, UserAccess } from "./user-access.js";
+} from "../../../../server/security/logins/imported-password.ts";
+import { keyDerivations } from "../../../../server/security/logins/key-derivations.ts";
+import { verifiersFor } from "../../../../server/security/logins/password-verifiers.ts";
+import { sourceOf } from "../../../../server/security/logins/source-of.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import type { FileEntry } from "../../model/definitions-file.ts";
+import { limitNotes } from "../../model/user-limits.ts";
+import type { NamedLimits } from "../../model/vhost-details.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { retrying } from "../topology/stored-changes.ts";
+import { type Grant, keyOfRule, rulesFor, tagGrants, tagOfRule } from "./grants.ts";
+import { tagsNote, UserAccess } from "./user-access.ts";
 
 export interface Changing {
   readonly routing: AmqpRouting;

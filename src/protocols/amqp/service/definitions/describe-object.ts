@@ -1,29 +1,29 @@
 /** The RPC that describes one queue or exchange. Its cost does not grow with the number of other stored objects. */
 
-import type { Edge } from "../../../../api/edge.js";
-import { oneOf } from "../../../../api/validate.js";
-import { onQueue } from "../../../../base/access/scoped-rule-names.js";
-import { countdown } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import { limits } from "../../../../base/limits.js";
-import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
-import { runSliced } from "../../../../base/scheduler/sliced.js";
-import { checkReady } from "../../../../server/routing/topics.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import type * as messages from "../../../../wire/generated/messages.js";
-import type { Init } from "../../../../wire/messages/messages.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { onExchange, onVhost } from "../../model/amqp-permissions.js";
-import { exchangeNotFound } from "../../model/amqp-refusals.js";
-import { fieldOf, stringOf } from "../../model/field-table.js";
-import { shortText } from "../../model/json-fields.js";
-import { objectMessage, queueMessage } from "../../model/object-messages.js";
-import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.js";
-import { tableBytes } from "../../model/table-codec.js";
-import type { AmqpName, BindingSpec, PolicySpec, QueueRules } from "../../model/topology.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { queueDescriber } from "./describe-queues.js";
+import type { Edge } from "../../../../api/edge.ts";
+import { oneOf } from "../../../../api/validate.ts";
+import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
+import { countdown } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { limits } from "../../../../base/limits.ts";
+import { filterInTurns } from "../../../../base/scheduler/long-lists.ts";
+import { runSliced } from "../../../../base/scheduler/sliced.ts";
+import { checkReady } from "../../../../server/routing/topics.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import type * as messages from "../../../../wire/generated/messages.ts";
+import type { Init } from "../../../../wire/messages/messages.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { onExchange, onVhost } from "../../model/amqp-permissions.ts";
+import { exchangeNotFound } from "../../model/amqp-refusals.ts";
+import { fieldOf, stringOf } from "../../model/field-table.ts";
+import { shortText } from "../../model/json-fields.ts";
+import { objectMessage, queueMessage } from "../../model/object-messages.ts";
+import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.ts";
+import { tableBytes } from "../../model/table-codec.ts";
+import type { AmqpName, BindingSpec, PolicySpec, QueueRules } from "../../model/topology.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { queueDescriber } from "./describe-queues.ts";
 
 interface Described {
   readonly object: Init<messages.AmqpObjectMessage>;

@@ -1,12 +1,12 @@
-import { type CallContext, countdown } from "../../../../base/call-context.js";
-import type { NodeId } from "../../../../base/ids.js";
-import { filterInTurns, mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.js";
-import { mapSome } from "../../../../server/routing/map-some.js";
-import { type AmqpQueueDescription, type AmqpQueueStatus, compareNames } from "../../model/descriptions.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { listObjects } from "./list-objects.js";
+import { type CallContext, countdown } from "../../../../base/call-context.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import { filterInTurns, mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.ts";
+import { mapSome } from "../../../../server/routing/map-some.ts";
+import { type AmqpQueueDescription, type AmqpQueueStatus, compareNames } from "../../model/descriptions.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import type { AmqpQueue, QueueCounts } from "../amqp-queue.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { listObjects } from "./list-objects.ts";
 
 /** The totals since the declaration of a stored queue. Undefined for other queues, and while they are unknown. */
 interface LifetimeCounts {

@@ -1,15 +1,15 @@
 /** Imports the limits of users and virtual hosts, and the descriptions and tags of virtual hosts. */
-import { features, supports } from "../../../../base/feature-level.js";
-import { shown } from "../../../../base/shown.js";
-import { onVhost } from "../../model/amqp-permissions.js";
-import { textsOf } from "../../model/definitions-file.js";
-import type { VhostDetails } from "../../model/topology.js";
-import { limitsOfUser } from "../../model/user-limits.js";
-import { checkDetails, detailsIn, detailsOfLimits, hasDetails } from "../../model/vhost-details.js";
-import { withoutUser } from "./access-steps.js";
-import { setUserLimits } from "./change-users.js";
-import { type Decision, EXISTS, type Importing, type Step, skipped } from "./import-step.js";
-import { checkVhost } from "./topology-steps.js";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { shown } from "../../../../base/shown.ts";
+import { onVhost } from "../../model/amqp-permissions.ts";
+import { textsOf } from "../../model/definitions-file.ts";
+import type { VhostDetails } from "../../model/topology.ts";
+import { limitsOfUser } from "../../model/user-limits.ts";
+import { checkDetails, detailsIn, detailsOfLimits, hasDetails } from "../../model/vhost-details.ts";
+import { withoutUser } from "./access-steps.ts";
+import { setUserLimits } from "./change-users.ts";
+import { type Decision, EXISTS, type Importing, type Step, skipped } from "./import-step.ts";
+import { checkVhost } from "./topology-steps.ts";
 
 /** Every export has this description for `/`. */
 const DEFAULT_DESCRIPTION = "Default virtual host";

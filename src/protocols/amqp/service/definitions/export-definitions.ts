@@ -1,9 +1,9 @@
-import type { CallContext } from "../../../../base/call-context.js";
-import { runSliced } from "../../../../base/scheduler/sliced.js";
-import { definitionsJson, lastingObjects } from "../../model/definitions-json.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { describeQueues } from "./describe-queues.js";
-import { listObjects } from "./list-objects.js";
+import type { CallContext } from "../../../../base/call-context.ts";
+import { runSliced } from "../../../../base/scheduler/sliced.ts";
+import { definitionsJson, lastingObjects } from "../../model/definitions-json.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { describeQueues } from "./describe-queues.ts";
+import { listObjects } from "./list-objects.ts";
 
 /**
  * Returns the stored objects that the caller may describe, in RabbitMQ's format. Users are left out.

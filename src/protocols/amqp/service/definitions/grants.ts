@@ -1,13 +1,13 @@
 /** Translates RabbitMQ's tags and permissions into access rules. No result allows more than RabbitMQ does. */
 
-import type { AccessRule, Operation } from "../../../../base/access/access.js";
-import { hasConditions } from "../../../../base/access/principals.js";
-import { isRuleName } from "../../../../base/access/rule-names.js";
-import { ruleNameOf } from "../../../../base/access/scoped-rule-names.js";
-import { shown } from "../../../../base/shown.js";
-import { onExchange, onVhost, toImpersonate } from "../../model/amqp-permissions.js";
-import type { FileEntry } from "../../model/definitions-file.js";
-import { keepsIntent, patternNames } from "./pattern-names.js";
+import type { AccessRule, Operation } from "../../../../base/access/access.ts";
+import { hasConditions } from "../../../../base/access/principals.ts";
+import { isRuleName } from "../../../../base/access/rule-names.ts";
+import { ruleNameOf } from "../../../../base/access/scoped-rule-names.ts";
+import { shown } from "../../../../base/shown.ts";
+import { onExchange, onVhost, toImpersonate } from "../../model/amqp-permissions.ts";
+import type { FileEntry } from "../../model/definitions-file.ts";
+import { keepsIntent, patternNames } from "./pattern-names.ts";
 
 export type Grant = Omit<AccessRule, "principal" | "deny"> & { readonly deny?: boolean };
 

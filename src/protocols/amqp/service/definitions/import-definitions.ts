@@ -1,19 +1,19 @@
-import { QuireError } from "../../../../base/errors.js";
-import { features } from "../../../../base/feature-level.js";
-import type { ImportEntry } from "../../../../base/import-entry.js";
-import { requireFeature } from "../../../../base/refusals.js";
-import { runSliced } from "../../../../base/scheduler/sliced.js";
-import { newestAccess } from "../../../../server/routing/access.js";
-import { mapSome } from "../../../../server/routing/map-some.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { type DefinitionsFile, readInSlices } from "../../model/definitions-file.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { permissionSteps, tagSteps, topicPermissionSteps, userSteps } from "./access-steps.js";
-import { detailSteps } from "./detail-steps.js";
-import type { Importing, Step, Subject } from "./import-step.js";
-import { bindingSteps, exchangeSteps, policySteps, queueSteps, vhostSteps } from "./topology-steps.js";
-import { unsupportedSteps } from "./unsupported-steps.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { features } from "../../../../base/feature-level.ts";
+import type { ImportEntry } from "../../../../base/import-entry.ts";
+import { requireFeature } from "../../../../base/refusals.ts";
+import { runSliced } from "../../../../base/scheduler/sliced.ts";
+import { newestAccess } from "../../../../server/routing/access.ts";
+import { mapSome } from "../../../../server/routing/map-some.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { type DefinitionsFile, readInSlices } from "../../model/definitions-file.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { permissionSteps, tagSteps, topicPermissionSteps, userSteps } from "./access-steps.ts";
+import { detailSteps } from "./detail-steps.ts";
+import type { Importing, Step, Subject } from "./import-step.ts";
+import { bindingSteps, exchangeSteps, policySteps, queueSteps, vhostSteps } from "./topology-steps.ts";
+import { unsupportedSteps } from "./unsupported-steps.ts";
 
 export interface ImportOptions {
   /** See `readDefinitions`. */

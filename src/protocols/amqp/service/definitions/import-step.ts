@@ -1,7 +1,7 @@
-import type { ImportEntry } from "../../../../base/import-entry.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import type { DefinitionsFile } from "../../model/definitions-file.js";
-import type { AmqpRouting } from "../amqp-routing.js";
+import type { ImportEntry } from "../../../../base/import-entry.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import type { DefinitionsFile } from "../../model/definitions-file.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
 
 export type Subject = Pick<ImportEntry, "kind" | "vhost" | "name">;
 

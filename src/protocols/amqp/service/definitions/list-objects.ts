@@ -1,17 +1,17 @@
 /** The objects that a caller may describe. A caller that may not describe a virtual host sees none of its objects. */
 
-import type { Permission } from "../../../../base/access/access.js";
-import { onQueue } from "../../../../base/access/scoped-rule-names.js";
-import type { CallContext } from "../../../../base/call-context.js";
-import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
-import { runSliced, type Sliced, startSliced } from "../../../../base/scheduler/sliced.js";
-import { onExchange, onVhost } from "../../model/amqp-permissions.js";
-import { vhostNotFound } from "../../model/amqp-refusals.js";
-import type { AmqpKind, AmqpSpecs } from "../../model/descriptions.js";
-import type { AmqpQueue } from "../amqp-queue.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { countBySource } from "../topology/count-by-source.js";
-import type { TopologyView } from "../topology-port.js";
+import type { Permission } from "../../../../base/access/access.ts";
+import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
+import type { CallContext } from "../../../../base/call-context.ts";
+import { filterInTurns } from "../../../../base/scheduler/long-lists.ts";
+import { runSliced, type Sliced, startSliced } from "../../../../base/scheduler/sliced.ts";
+import { onExchange, onVhost } from "../../model/amqp-permissions.ts";
+import { vhostNotFound } from "../../model/amqp-refusals.ts";
+import type { AmqpKind, AmqpSpecs } from "../../model/descriptions.ts";
+import type { AmqpQueue } from "../amqp-queue.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { countBySource } from "../topology/count-by-source.ts";
+import type { TopologyView } from "../topology-port.ts";
 
 export type Listed = Omit<AmqpSpecs, "queue"> & { readonly queue: AmqpQueue };
 type Viewer = Pick<CallContext, "permissions" | "lane">;

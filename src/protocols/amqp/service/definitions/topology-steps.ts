@@ -3,33 +3,33 @@
  * far as they need no change.
  */
 
-import type { Permission } from "../../../../base/access/access.js";
-import { onQueue } from "../../../../base/access/scoped-rule-names.js";
-import { QuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { mapInTurns } from "../../../../base/scheduler/long-lists.js";
-import { runSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.js";
-import { shown } from "../../../../base/shown.js";
-import { sortedJson } from "../../../../base/sorted-json.js";
-import { onExchange, onVhost } from "../../model/amqp-permissions.js";
-import { amqpQueueNotFound, exchangeNotFound, vhostNotFound } from "../../model/amqp-refusals.js";
-import { HASH_ARGUMENTS } from "../../model/consistent-hash.js";
-import { defaultQueueTypeOf, type FileEntry } from "../../model/definitions-file.js";
-import { bindingName, isBuiltIn, keyOfName } from "../../model/descriptions.js";
-import { checkSameArguments } from "../../model/equivalence.js";
-import { checkExchangeSpec, checkSameExchange, isHashing } from "../../model/exchange-rules.js";
-import { checkPolicyDefinition, POLICY_KEYS } from "../../model/policy-definition.js";
-import { belongsToClient, checkQueueSpec, checkSameQueue, isTemporary } from "../../model/queue-rules.js";
-import { tableOfJson } from "../../model/table-json.js";
-import { type AmqpName, type BindingSpec, EXCHANGE_TYPES, type PolicySpec } from "../../model/topology.js";
-import type { AmqpView } from "../../state/amqp-info.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import { checkPolicyPattern } from "../../state/policy-table.js";
-import { isMadeStoredName } from "../temporary/names/queue-names.js";
-import { RESERVED_PREFIX } from "../topology/requests.js";
-import type { TopologyCall } from "../topology-port.js";
-import { checkNames } from "./change-objects.js";
-import { type Decision, EXISTS, type Importing, joined, type Step, skipped } from "./import-step.js";
+import type { Permission } from "../../../../base/access/access.ts";
+import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { mapInTurns } from "../../../../base/scheduler/long-lists.ts";
+import { runSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.ts";
+import { shown } from "../../../../base/shown.ts";
+import { sortedJson } from "../../../../base/sorted-json.ts";
+import { onExchange, onVhost } from "../../model/amqp-permissions.ts";
+import { amqpQueueNotFound, exchangeNotFound, vhostNotFound } from "../../model/amqp-refusals.ts";
+import { HASH_ARGUMENTS } from "../../model/consistent-hash.ts";
+import { defaultQueueTypeOf, type FileEntry } from "../../model/definitions-file.ts";
+import { bindingName, isBuiltIn, keyOfName } from "../../model/descriptions.ts";
+import { checkSameArguments } from "../../model/equivalence.ts";
+import { checkExchangeSpec, checkSameExchange, isHashing } from "../../model/exchange-rules.ts";
+import { checkPolicyDefinition, POLICY_KEYS } from "../../model/policy-definition.ts";
+import { belongsToClient, checkQueueSpec, checkSameQueue, isTemporary } from "../../model/queue-rules.ts";
+import { tableOfJson } from "../../model/table-json.ts";
+import { type AmqpName, type BindingSpec, EXCHANGE_TYPES, type PolicySpec } from "../../model/topology.ts";
+import type { AmqpView } from "../../state/amqp-info.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import { checkPolicyPattern } from "../../state/policy-table.ts";
+import { isMadeStoredName } from "../temporary/names/queue-names.ts";
+import { RESERVED_PREFIX } from "../topology/requests.ts";
+import type { TopologyCall } from "../topology-port.ts";
+import { checkNames } from "./change-objects.ts";
+import { type Decision, EXISTS, type Importing, joined, type Step, skipped } from "./import-step.ts";
 
 export const vhostSteps = (importing: Importing): Step[] =>
   importing.file.vhosts.map((entry) => ({

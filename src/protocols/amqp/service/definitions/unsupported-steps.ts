@@ -1,5 +1,5 @@
 /** The parts of definitions for which Quire has no equivalent. */
-import { type Importing, type Step, skipped } from "./import-step.js";
+import { type Importing, type Step, skipped } from "./import-step.ts";
 
 const FEDERATION = "Quire has no federation; quire mirror copies topics between clusters";
 

@@ -3,14 +3,14 @@
  * expressions give the same rules, so a note keeps the given text, and counts only while the rules agree with it.
  */
 
-import type { AccessRule, Operation } from "../../../../base/access/access.js";
-import { ruleNameOfVhost } from "../../../../base/access/scoped-rule-names.js";
-import type { StoredUser } from "../../../../core/cluster/access-info.js";
-import { userDigest } from "../../../../core/cluster/user-digest.js";
-import type { FileEntry } from "../../model/definitions-file.js";
-import { limitsOfUser } from "../../model/user-limits.js";
-import type { NamedLimits } from "../../model/vhost-details.js";
-import type { AmqpRouting } from "../amqp-routing.js";
+import type { AccessRule, Operation } from "../../../../base/access/access.ts";
+import { ruleNameOfVhost } from "../../../../base/access/scoped-rule-names.ts";
+import type { StoredUser } from "../../../../core/cluster/access-info.ts";
+import { userDigest } from "../../../../core/cluster/user-digest.ts";
+import type { FileEntry } from "../../model/definitions-file.ts";
+import { limitsOfUser } from "../../model/user-limits.ts";
+import type { NamedLimits } from "../../model/vhost-details.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
 import {
   type Grant,
   keyOfRule,
@@ -20,7 +20,7 @@ import {
   tagGrants,
   topicDenials,
   VIEWER_TAGS,
-} from "./grants.js";
+} from "./grants.ts";
 
 type VhostPermission = FileEntry<"permissions">;
 export type TopicPermission = FileEntry<"topic_permissions">;

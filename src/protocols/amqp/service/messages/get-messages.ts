@@ -1,8 +1,8 @@
 /** An operator's `basic.get` of several messages. */
 
-import type { QuireError } from "../../../../base/errors.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import type { AmqpQueue, Delivery, Disposition, Got } from "../amqp-queue.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import type { AmqpQueue, Delivery, Disposition, Got } from "../amqp-queue.ts";
 
 interface Wanted<Shown> {
   readonly count: number;

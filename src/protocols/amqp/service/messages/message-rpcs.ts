@@ -1,27 +1,27 @@
 /** The RPCs of AmqpService that publish, get and move messages. */
 
-import { integer, oneOf, refuseField, required } from "../../../../api/validate.js";
-import { QuireError, toQuireError } from "../../../../base/errors.js";
-import { shown } from "../../../../base/shown.js";
-import { checkReady } from "../../../../server/routing/topics.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import type * as messages from "../../../../wire/generated/messages.js";
-import type { Init } from "../../../../wire/messages/messages.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { onVhost } from "../../model/amqp-permissions.js";
-import { preconditionFailed } from "../../model/amqp-refusals.js";
-import { GET_MODES } from "../../model/get-modes.js";
-import { shortText } from "../../model/json-fields.js";
-import type { MessageProperties } from "../../model/message.js";
-import { messageBytes } from "../../model/message-bytes.js";
-import { parseObject } from "../../model/object-messages.js";
-import { jsonOfProperties, PROPERTY_NAMES, propertiesOfJson } from "../../model/properties-json.js";
-import type { AmqpName } from "../../model/topology.js";
-import type { Delivery } from "../amqp-queue.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { publishMessage } from "../publish.js";
-import { getMessages } from "./get-messages.js";
-import { moveMessages, prepareMove } from "./move-messages.js";
+import { integer, oneOf, refuseField, required } from "../../../../api/validate.ts";
+import { QuireError, toQuireError } from "../../../../base/errors.ts";
+import { shown } from "../../../../base/shown.ts";
+import { checkReady } from "../../../../server/routing/topics.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import type * as messages from "../../../../wire/generated/messages.ts";
+import type { Init } from "../../../../wire/messages/messages.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { onVhost } from "../../model/amqp-permissions.ts";
+import { preconditionFailed } from "../../model/amqp-refusals.ts";
+import { GET_MODES } from "../../model/get-modes.ts";
+import { shortText } from "../../model/json-fields.ts";
+import type { MessageProperties } from "../../model/message.ts";
+import { messageBytes } from "../../model/message-bytes.ts";
+import { parseObject } from "../../model/object-messages.ts";
+import { jsonOfProperties, PROPERTY_NAMES, propertiesOfJson } from "../../model/properties-json.ts";
+import type { AmqpName } from "../../model/topology.ts";
+import type { Delivery } from "../amqp-queue.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { publishMessage } from "../publish.ts";
+import { getMessages } from "./get-messages.ts";
+import { moveMessages, prepareMove } from "./move-messages.ts";
 
 /** The name of a caller without a login, as over AMQP. */
 const ANONYMOUS = "guest";

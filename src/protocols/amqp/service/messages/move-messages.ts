@@ -11,26 +11,26 @@
  * is not the queue's name.
  */
 
-import { onQueue } from "../../../../base/access/scoped-rule-names.js";
-import { countdown } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import { onCluster } from "../../../../server/routing/needs.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { onExchange } from "../../model/amqp-permissions.js";
-import { amqpQueueNotFound, describeObject, preconditionFailed } from "../../model/amqp-refusals.js";
-import { withoutField } from "../../model/field-table.js";
-import type { AmqpMessage } from "../../model/message.js";
-import { messageBytes } from "../../model/message-bytes.js";
-import type { AmqpName } from "../../model/topology.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import type { AmqpQueue, Delivery } from "../amqp-queue.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { usageOf } from "../publish.js";
-import { mayImpersonate } from "../rights/may-impersonate.js";
-import { publisherRefusal } from "../rights/publisher-refusal.js";
-import { onTopicOf } from "../rights/route-needs.js";
-import { type Taker, withGetter } from "./get-messages.js";
+import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
+import { countdown } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { onCluster } from "../../../../server/routing/needs.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { onExchange } from "../../model/amqp-permissions.ts";
+import { amqpQueueNotFound, describeObject, preconditionFailed } from "../../model/amqp-refusals.ts";
+import { withoutField } from "../../model/field-table.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import { messageBytes } from "../../model/message-bytes.ts";
+import type { AmqpName } from "../../model/topology.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import type { AmqpQueue, Delivery } from "../amqp-queue.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { usageOf } from "../publish.ts";
+import { mayImpersonate } from "../rights/may-impersonate.ts";
+import { publisherRefusal } from "../rights/publisher-refusal.ts";
+import { onTopicOf } from "../rights/route-needs.ts";
+import { type Taker, withGetter } from "./get-messages.ts";
 
 const UNLIMITED = Number.POSITIVE_INFINITY;
 

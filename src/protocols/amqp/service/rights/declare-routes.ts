@@ -5,23 +5,23 @@
  * administrator's route to their own permissions.
  */
 
-import { implied, type Permission, waivable } from "../../../../base/access/access.js";
-import { type Authors, joinAuthors } from "../../../../base/access/authors.js";
-import { mapSliced, runSliced, type Sliced, visitEach } from "../../../../base/scheduler/sliced.js";
-import { fieldOf, stringOf } from "../../model/field-table.js";
-import { pack } from "../../model/packed.js";
-import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.js";
-import { queueRulesOf } from "../../model/queue-rules.js";
-import type { AmqpName, BindingSpec, PolicySpec, StoredQueueInfo } from "../../model/topology.js";
-import type { AuthoredObject } from "../../state/amqp-info.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import { checkPolicyPattern, PolicyTable, revised } from "../../state/policy-table.js";
-import type { KnownTopology } from "../topology/known-topology.js";
-import { change } from "../topology/requests.js";
-import type { TopologyCall } from "../topology-port.js";
-import { checkPolicyChange, REMOVING_KEYS } from "./denied-changes.js";
-import { allowsInSlices, requireInSlices } from "./many-permissions.js";
-import { directsDeadLetters, toAlternate, toDeadLetter, toUseQueue } from "./route-needs.js";
+import { implied, type Permission, waivable } from "../../../../base/access/access.ts";
+import { type Authors, joinAuthors } from "../../../../base/access/authors.ts";
+import { mapSliced, runSliced, type Sliced, visitEach } from "../../../../base/scheduler/sliced.ts";
+import { fieldOf, stringOf } from "../../model/field-table.ts";
+import { pack } from "../../model/packed.ts";
+import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.ts";
+import { queueRulesOf } from "../../model/queue-rules.ts";
+import type { AmqpName, BindingSpec, PolicySpec, StoredQueueInfo } from "../../model/topology.ts";
+import type { AuthoredObject } from "../../state/amqp-info.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import { checkPolicyPattern, PolicyTable, revised } from "../../state/policy-table.ts";
+import type { KnownTopology } from "../topology/known-topology.ts";
+import { change } from "../topology/requests.ts";
+import type { TopologyCall } from "../topology-port.ts";
+import { checkPolicyChange, REMOVING_KEYS } from "./denied-changes.ts";
+import { allowsInSlices, requireInSlices } from "./many-permissions.ts";
+import { directsDeadLetters, toAlternate, toDeadLetter, toUseQueue } from "./route-needs.ts";
 
 export const authorsFor = ({ routing }: KnownTopology, { call, authors }: TopologyCall): Authors =>
   authors ?? routing.authorRights.authorsFor(call.caller);

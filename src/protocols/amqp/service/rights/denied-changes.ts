@@ -3,24 +3,24 @@
  * of both hold.
  */
 
-import { type AccessRule, implied, type Operation, type Permission } from "../../../../base/access/access.js";
-import { hasDenials } from "../../../../base/access/check-permissions.js";
-import { onQueue, ruleNameOf } from "../../../../base/access/scoped-rule-names.js";
-import { runSliced, type Sliced, visitEach } from "../../../../base/scheduler/sliced.js";
-import { onGroup, onTopic } from "../../../../server/routing/needs.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import { onExchange } from "../../model/amqp-permissions.js";
-import { isBuiltIn } from "../../model/descriptions.js";
-import { targetsOf } from "../../model/policy-definition.js";
-import { queueRulesOf } from "../../model/queue-rules.js";
-import type { AmqpName, PolicySpec, QueueType, StoredQueueInfo } from "../../model/topology.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import { EXCLUSION } from "../../state/name-pattern.js";
-import { PolicyTable, revised } from "../../state/policy-table.js";
-import { DEFAULT_VHOST, topicPrefixOf } from "../../state/queue-topic.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { patternNames } from "../definitions/pattern-names.js";
-import { requireInSlices } from "./many-permissions.js";
+import { type AccessRule, implied, type Operation, type Permission } from "../../../../base/access/access.ts";
+import { hasDenials } from "../../../../base/access/check-permissions.ts";
+import { onQueue, ruleNameOf } from "../../../../base/access/scoped-rule-names.ts";
+import { runSliced, type Sliced, visitEach } from "../../../../base/scheduler/sliced.ts";
+import { onGroup, onTopic } from "../../../../server/routing/needs.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import { onExchange } from "../../model/amqp-permissions.ts";
+import { isBuiltIn } from "../../model/descriptions.ts";
+import { targetsOf } from "../../model/policy-definition.ts";
+import { queueRulesOf } from "../../model/queue-rules.ts";
+import type { AmqpName, PolicySpec, QueueType, StoredQueueInfo } from "../../model/topology.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import { EXCLUSION } from "../../state/name-pattern.ts";
+import { PolicyTable, revised } from "../../state/policy-table.ts";
+import { DEFAULT_VHOST, topicPrefixOf } from "../../state/queue-topic.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { patternNames } from "../definitions/pattern-names.ts";
+import { requireInSlices } from "./many-permissions.ts";
 
 /** The keys of a policy that take messages out of a queue. */
 export const REMOVING_KEYS = ["message-ttl", "expires", "max-length", "max-length-bytes", "max-age", "delivery-limit"];

@@ -1,11 +1,11 @@
 /** Checks long lists of permissions in slices. A policy needs up to three for each of its queues. */
 
-import type { Permission } from "../../../../base/access/access.js";
-import type { Authors } from "../../../../base/access/authors.js";
-import type { Lane } from "../../../../base/scheduler/lane.js";
-import { filterSliced, runSliced, type Sliced } from "../../../../base/scheduler/sliced.js";
-import type { AuthorRights } from "../../../../server/security/author-rights.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
+import type { Permission } from "../../../../base/access/access.ts";
+import type { Authors } from "../../../../base/access/authors.ts";
+import type { Lane } from "../../../../base/scheduler/lane.ts";
+import { filterSliced, runSliced, type Sliced } from "../../../../base/scheduler/sliced.ts";
+import type { AuthorRights } from "../../../../server/security/author-rights.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
 
 const PERMISSIONS_PER_YIELD = 32;
 

@@ -1,5 +1,5 @@
-import { allows, type Permissions } from "../../../../base/access/access.js";
-import { toImpersonate } from "../../model/amqp-permissions.js";
+import { allows, type Permissions } from "../../../../base/access/access.ts";
+import { toImpersonate } from "../../model/amqp-permissions.ts";
 
 /**
  * Needs a rule that names the operation. Consumers trust `user-id`, so `all` does not include it, and neither does a

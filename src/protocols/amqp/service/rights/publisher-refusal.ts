@@ -1,9 +1,9 @@
-import type { Permissions } from "../../../../base/access/access.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { AmqpMessage } from "../../model/message.js";
-import { routingKeysOf } from "../../model/routing-keys.js";
-import type { Route, TopologyView } from "../topology-port.js";
-import { toPass, toReach } from "./route-needs.js";
+import type { Permissions } from "../../../../base/access/access.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import { routingKeysOf } from "../../model/routing-keys.ts";
+import type { Route, TopologyView } from "../topology-port.ts";
+import { toPass, toReach } from "./route-needs.ts";
 
 /**
  * Refuses a message that a suspended route holds back. Without a confirm, the refusal would lose the message for its

@@ -1,12 +1,12 @@
 /** The permissions that each kind of route needs. Declarations and moves share them. Pure. */
 
-import { implied, type Permission } from "../../../../base/access/access.js";
-import { onQueue } from "../../../../base/access/scoped-rule-names.js";
-import { onExchange } from "../../model/amqp-permissions.js";
-import { fieldOf } from "../../model/field-table.js";
-import type { AmqpName, AmqpQueueSpec, BindingSpec, PolicySpec } from "../../model/topology.js";
-import type { AmqpView } from "../../state/amqp-info.js";
-import type { AmqpQueue } from "../amqp-queue.js";
+import { implied, type Permission } from "../../../../base/access/access.ts";
+import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
+import { onExchange } from "../../model/amqp-permissions.ts";
+import { fieldOf } from "../../model/field-table.ts";
+import type { AmqpName, AmqpQueueSpec, BindingSpec, PolicySpec } from "../../model/topology.ts";
+import type { AmqpView } from "../../state/amqp-info.ts";
+import type { AmqpQueue } from "../amqp-queue.ts";
 
 type Queues = Pick<AmqpView, "queue">;
 

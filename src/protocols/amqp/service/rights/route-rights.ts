@@ -1,18 +1,18 @@
 /** Checks the authors of routes while messages move. */
-import { implied, type Permission } from "../../../../base/access/access.js";
-import type { Authors } from "../../../../base/access/authors.js";
-import { onQueue } from "../../../../base/access/scoped-rule-names.js";
-import type { QuireError } from "../../../../base/errors.js";
-import type { AuthoredRoute, Suspension } from "../../../../server/security/author-rights.js";
-import { describeObject } from "../../model/amqp-refusals.js";
-import type { AmqpMessage } from "../../model/message.js";
-import type { AmqpQueueSpec, ExchangeInfo, QueueRules } from "../../model/topology.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import type { AmqpQueue } from "../amqp-queue.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { hasLeftMqtt } from "../dead-letters/has-left-mqtt.js";
-import type { Link, RouteGuard } from "../topology/router.js";
-import type { Origin, Route } from "../topology-port.js";
+import { implied, type Permission } from "../../../../base/access/access.ts";
+import type { Authors } from "../../../../base/access/authors.ts";
+import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
+import type { QuireError } from "../../../../base/errors.ts";
+import type { AuthoredRoute, Suspension } from "../../../../server/security/author-rights.ts";
+import { describeObject } from "../../model/amqp-refusals.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import type { AmqpQueueSpec, ExchangeInfo, QueueRules } from "../../model/topology.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import type { AmqpQueue } from "../amqp-queue.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { hasLeftMqtt } from "../dead-letters/has-left-mqtt.ts";
+import type { Link, RouteGuard } from "../topology/router.ts";
+import type { Origin, Route } from "../topology-port.ts";
 import {
   directsDeadLetters,
   onTopicOf,
@@ -22,7 +22,7 @@ import {
   toPass,
   toReach,
   toUseQueue,
-} from "./route-needs.js";
+} from "./route-needs.ts";
 
 type Parts = Pick<AmqpRouting, "view" | "authorRights" | "amqp" | "dataPlane">;
 

@@ -1,13 +1,13 @@
-import type { Permission } from "../../../../base/access/access.js";
-import type { Authored } from "../../../../base/access/authors.js";
-import { finish } from "../../../../base/scheduler/sliced.js";
-import type { AmqpObject } from "../../model/descriptions.js";
-import { fieldOf, stringOf } from "../../model/field-table.js";
-import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { toApply } from "./declare-routes.js";
-import { toAlternate, toBind, toDeadLetter } from "./route-needs.js";
+import type { Permission } from "../../../../base/access/access.ts";
+import type { Authored } from "../../../../base/access/authors.ts";
+import { finish } from "../../../../base/scheduler/sliced.ts";
+import type { AmqpObject } from "../../model/descriptions.ts";
+import { fieldOf, stringOf } from "../../model/field-table.ts";
+import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { toApply } from "./declare-routes.ts";
+import { toAlternate, toBind, toDeadLetter } from "./route-needs.ts";
 
 const ROUTE_KEYS = ["dead-letter-exchange", "dead-letter-routing-key", ALTERNATE_EXCHANGE];
 

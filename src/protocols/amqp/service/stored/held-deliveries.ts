@@ -1,10 +1,10 @@
-import type { LeaseDelivery, LeasedOffsets } from "../../../../core/broker/queues/queues-port.js";
-import { longField, withField } from "../../model/field-table.js";
-import type { AmqpMessage } from "../../model/message.js";
-import { MessageReader } from "../../model/message-reader.js";
-import type { ServedQueue } from "../../model/topology.js";
-import type { Delivery } from "../amqp-queue.js";
-import { BriefDelivery } from "../brief-delivery.js";
+import type { LeaseDelivery, LeasedOffsets } from "../../../../core/broker/queues/queues-port.ts";
+import { longField, withField } from "../../model/field-table.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import { MessageReader } from "../../model/message-reader.ts";
+import type { ServedQueue } from "../../model/topology.ts";
+import type { Delivery } from "../amqp-queue.ts";
+import { BriefDelivery } from "../brief-delivery.ts";
 
 /** The unsettled offsets of one lease. */
 export interface HeldLease {

@@ -1,17 +1,17 @@
-import { countdown, ownCall } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
+import { countdown, ownCall } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
 import type {
   ConsumerRequests,
   PartitionAnswer,
   PartitionRequest,
-} from "../../../../core/broker/queues/queues-port.js";
-import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
-import { awaitView } from "../../../../server/routing/await-view.js";
-import { askPartitions } from "../../../../server/routing/queues/ask-partitions.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
-import type { StoredQueueInfo } from "../../model/topology.js";
-import type { AmqpRouting } from "../amqp-routing.js";
+} from "../../../../core/broker/queues/queues-port.ts";
+import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
+import { awaitView } from "../../../../server/routing/await-view.ts";
+import { askPartitions } from "../../../../server/routing/queues/ask-partitions.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { amqpQueueNotFound } from "../../model/amqp-refusals.ts";
+import type { StoredQueueInfo } from "../../model/topology.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
 
 const RETRY_MS = 50;
 /** A leader that hangs is asked no longer than this, because another may have taken over. */

@@ -1,14 +1,14 @@
-import { countdown } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { ServedQueueCluster } from "../../../../core/broker/queues/queues-port.js";
-import type { Closure } from "../../../../core/broker/queues/state/served-group-state.js";
-import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
-import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.js";
-import { describeObject } from "../../model/amqp-refusals.js";
-import { messageOfRecord } from "../../model/message-record.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { sendDeadLetters } from "../dead-letters/send-dead-letters.js";
+import { countdown } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { ServedQueueCluster } from "../../../../core/broker/queues/queues-port.ts";
+import type { Closure } from "../../../../core/broker/queues/state/served-group-state.ts";
+import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
+import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.ts";
+import { describeObject } from "../../model/amqp-refusals.ts";
+import { messageOfRecord } from "../../model/message-record.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { sendDeadLetters } from "../dead-letters/send-dead-letters.ts";
 
 const DELETE_MS = 10_000;
 

@@ -1,15 +1,15 @@
-import { countdown } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { onAbort } from "../../../../base/on-abort.js";
-import { toWork } from "../../../../server/routing/streams/work.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { describeObject } from "../../model/amqp-refusals.js";
-import type { Delivery, DeliveryEvents, Disposition, Getter, Got } from "../amqp-queue.js";
-import { topicCall } from "../own-call.js";
-import type { QueueLeaders } from "./queue-leaders.js";
-import { StoredWorker, type WorkerUser } from "./stored-worker.js";
+import { countdown } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { onAbort } from "../../../../base/on-abort.ts";
+import { toWork } from "../../../../server/routing/streams/work.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { describeObject } from "../../model/amqp-refusals.ts";
+import type { Delivery, DeliveryEvents, Disposition, Getter, Got } from "../amqp-queue.ts";
+import { topicCall } from "../own-call.ts";
+import type { QueueLeaders } from "./queue-leaders.ts";
+import { StoredWorker, type WorkerUser } from "./stored-worker.ts";
 
 interface Wanted {
   readonly countMax: number;

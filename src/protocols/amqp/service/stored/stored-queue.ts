@@ -1,16 +1,16 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { assert } from "../../../../base/assert.js";
-import { type CallContext, countdown } from "../../../../base/call-context.js";
-import { QuireError, toRefusal } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { delay } from "../../../../base/waiting.js";
-import type { PartitionAnswer } from "../../../../core/broker/queues/queues-port.js";
-import { toWork } from "../../../../server/routing/streams/work.js";
-import { writeBacklog } from "../../../../server/routing/streams/write.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { amqpQueueNotFound, describeObject } from "../../model/amqp-refusals.js";
-import type { AmqpQueueSpec, QueueRules, StoredQueueInfo } from "../../model/topology.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { assert } from "../../../../base/assert.ts";
+import { type CallContext, countdown } from "../../../../base/call-context.ts";
+import { QuireError, toRefusal } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { delay } from "../../../../base/waiting.ts";
+import type { PartitionAnswer } from "../../../../core/broker/queues/queues-port.ts";
+import { toWork } from "../../../../server/routing/streams/work.ts";
+import { writeBacklog } from "../../../../server/routing/streams/write.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { amqpQueueNotFound, describeObject } from "../../model/amqp-refusals.ts";
+import type { AmqpQueueSpec, QueueRules, StoredQueueInfo } from "../../model/topology.ts";
 import type {
   AmqpQueue,
   DeliveryEvents,
@@ -20,14 +20,14 @@ import type {
   QueueCounts,
   Refusals,
   Subscription,
-} from "../amqp-queue.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { topicCall } from "../own-call.js";
-import { publishToTopic, topicRefusal } from "../topic-publish.js";
-import type { QueueDeletion } from "../topology-port.js";
-import { isGone, QueueLeaders } from "./queue-leaders.js";
-import { StoredGetter } from "./stored-getter.js";
-import { StoredSubscription } from "./stored-subscription.js";
+} from "../amqp-queue.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { topicCall } from "../own-call.ts";
+import { publishToTopic, topicRefusal } from "../topic-publish.ts";
+import type { QueueDeletion } from "../topology-port.ts";
+import { isGone, QueueLeaders } from "./queue-leaders.ts";
+import { StoredGetter } from "./stored-getter.ts";
+import { StoredSubscription } from "./stored-subscription.ts";
 
 /** A replicated queue: a topic with a queue group. Without consumers it has no timer and no stream. */
 export class StoredQueue implements AmqpQueue {

@@ -1,13 +1,13 @@
-import { type QuireError, toQuireError } from "../../../../base/errors.js";
-import { onAbort } from "../../../../base/on-abort.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { amqpQueueNotFound, exclusiveConsumer } from "../../model/amqp-refusals.js";
-import { consumerPriorityOf } from "../../model/queue-arguments.js";
-import type { Delivery, Disposition, QueueConsumer, Subscription } from "../amqp-queue.js";
-import { isGone, type QueueLeaders } from "./queue-leaders.js";
-import { StoredWorker, type WorkerUser } from "./stored-worker.js";
-import { Surplus } from "./surplus.js";
+import { type QuireError, toQuireError } from "../../../../base/errors.ts";
+import { onAbort } from "../../../../base/on-abort.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { amqpQueueNotFound, exclusiveConsumer } from "../../model/amqp-refusals.ts";
+import { consumerPriorityOf } from "../../model/queue-arguments.ts";
+import type { Delivery, Disposition, QueueConsumer, Subscription } from "../amqp-queue.ts";
+import { isGone, type QueueLeaders } from "./queue-leaders.ts";
+import { StoredWorker, type WorkerUser } from "./stored-worker.ts";
+import { Surplus } from "./surplus.ts";
 
 /** A consumer of a stored queue: a worker that has joined the consumers of each partition. */
 export class StoredSubscription implements Subscription, WorkerUser {

@@ -1,18 +1,18 @@
-import { QuireError } from "../../../../base/errors.js";
-import { limits } from "../../../../base/limits.js";
-import type { Timer } from "../../../../base/ports.js";
-import { isLimited } from "../../../../base/queues/queue-settings.js";
-import type { LeaseDelivery, LeasedOffsets, Outcome } from "../../../../core/broker/queues/queues-port.js";
-import { termOfLease } from "../../../../core/broker/queues/state/lease-id.js";
-import { type Work, type WorkTaker, work } from "../../../../server/routing/streams/work.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { describeObject } from "../../model/amqp-refusals.js";
-import { amqpWorkerId } from "../../model/worker-id.js";
-import type { Delivery, DeliverySource, Disposition } from "../amqp-queue.js";
-import { topicCall } from "../own-call.js";
-import { byLease, HeldDeliveries, type HeldLease, jobsOf } from "./held-deliveries.js";
-import { isGone, type QueueLeaders } from "./queue-leaders.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { limits } from "../../../../base/limits.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import { isLimited } from "../../../../base/queues/queue-settings.ts";
+import type { LeaseDelivery, LeasedOffsets, Outcome } from "../../../../core/broker/queues/queues-port.ts";
+import { termOfLease } from "../../../../core/broker/queues/state/lease-id.ts";
+import { type Work, type WorkTaker, work } from "../../../../server/routing/streams/work.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { describeObject } from "../../model/amqp-refusals.ts";
+import { amqpWorkerId } from "../../model/worker-id.ts";
+import type { Delivery, DeliverySource, Disposition } from "../amqp-queue.ts";
+import { topicCall } from "../own-call.ts";
+import { byLease, HeldDeliveries, type HeldLease, jobsOf } from "./held-deliveries.ts";
+import { isGone, type QueueLeaders } from "./queue-leaders.ts";
 
 const OUTCOMES = { ack: "done", requeue: "retry", reject: "deadLetter", release: "release" } as const satisfies Record<
   Disposition,

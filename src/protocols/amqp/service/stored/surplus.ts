@@ -1,7 +1,7 @@
-import type { Clock, Timer } from "../../../../base/ports.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import type { Delivery, QueueConsumer } from "../amqp-queue.js";
-import type { StoredWorker } from "./stored-worker.js";
+import type { Clock, Timer } from "../../../../base/ports.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import type { Delivery, QueueConsumer } from "../amqp-queue.ts";
+import type { StoredWorker } from "./stored-worker.ts";
 
 /**
  * Passes deliveries to a consumer in order, although its room may have shrunk while they were on their way. They wait

@@ -1,8 +1,8 @@
-import { authorsIn } from "../../../../base/access/authors.js";
-import { bindingKey } from "../../model/binding-key.js";
-import { type Packed, pack } from "../../model/packed.js";
-import type { AmqpQueue } from "../amqp-queue.js";
-import type { BindingWatcher, ExchangeBinding, TemporaryBinding } from "./temporary-port.js";
+import { authorsIn } from "../../../../base/access/authors.ts";
+import { bindingKey } from "../../model/binding-key.ts";
+import { type Packed, pack } from "../../model/packed.ts";
+import type { AmqpQueue } from "../amqp-queue.ts";
+import type { BindingWatcher, ExchangeBinding, TemporaryBinding } from "./temporary-port.ts";
 
 /** Leaves out the other fields of the object, such as its queue. */
 export const packBinding = ({

@@ -1,11 +1,11 @@
-import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.js";
-import type { AmqpMessage } from "../../model/message.js";
-import type { AmqpName, AmqpQueueSpec, QueueRules } from "../../model/topology.js";
-import { NO_REFUSALS, type QueueConsumer } from "../amqp-queue.js";
-import { keyOf, makeReplyName } from "./names/queue-names.js";
-import { MemoryQueue } from "./queue/memory-queue.js";
-import type { TemporaryParts } from "./temporary-parts.js";
-import type { ReplyAddress } from "./temporary-port.js";
+import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import type { AmqpName, AmqpQueueSpec, QueueRules } from "../../model/topology.ts";
+import { NO_REFUSALS, type QueueConsumer } from "../amqp-queue.ts";
+import { keyOf, makeReplyName } from "./names/queue-names.ts";
+import { MemoryQueue } from "./queue/memory-queue.ts";
+import type { TemporaryParts } from "./temporary-parts.ts";
+import type { ReplyAddress } from "./temporary-port.ts";
 
 const RULES: QueueRules = { type: "classic", overflow: "drop-head", priorityMax: 0, singleActiveConsumer: false };
 

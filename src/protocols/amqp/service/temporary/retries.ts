@@ -1,10 +1,10 @@
-import { type CallContext, countdown } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { Clock } from "../../../../base/ports.js";
-import { retryDelayMs } from "../../../../base/retry.js";
-import { pause } from "../../../../base/waiting.js";
-import { temporaryLimits } from "../../model/amqp-limits.js";
-import type { TemporaryParts } from "./temporary-parts.js";
+import { type CallContext, countdown } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import { retryDelayMs } from "../../../../base/retry.ts";
+import { pause } from "../../../../base/waiting.ts";
+import { temporaryLimits } from "../../model/amqp-limits.ts";
+import type { TemporaryParts } from "./temporary-parts.ts";
 
 /** A request may wait for an election and then for the lease of a dead broker. */
 export const patienceMs = ({ leaseMs }: TemporaryParts, context: CallContext): number =>

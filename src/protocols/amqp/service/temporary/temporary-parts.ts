@@ -1,12 +1,12 @@
-import type { Clock, Random } from "../../../../base/ports.js";
-import type { Scheduler } from "../../../../base/scheduler/scheduler.js";
-import type { QueuesAdmin } from "../../../../core/cluster/queue-info.js";
-import type { ClusterView } from "../../../../core/cluster/view.js";
-import type { AmqpQueue } from "../amqp-queue.js";
-import type { DyingMessage } from "../dead-letters/send-dead-letters.js";
-import type { SendLetters } from "./queue/dying-messages.js";
-import type { MemoryBudget } from "./queue/memory-budget.js";
-import type { BindingWatcher, RelayOptions, StoredTopology } from "./temporary-port.js";
+import type { Clock, Random } from "../../../../base/ports.ts";
+import type { Scheduler } from "../../../../base/scheduler/scheduler.ts";
+import type { QueuesAdmin } from "../../../../core/cluster/queue-info.ts";
+import type { ClusterView } from "../../../../core/cluster/view.ts";
+import type { AmqpQueue } from "../amqp-queue.ts";
+import type { DyingMessage } from "../dead-letters/send-dead-letters.ts";
+import type { SendLetters } from "./queue/dying-messages.ts";
+import type { MemoryBudget } from "./queue/memory-budget.ts";
+import type { BindingWatcher, RelayOptions, StoredTopology } from "./temporary-port.ts";
 
 /** The parts of `Routing` that temporary queues use. */
 export interface TemporaryRouting {

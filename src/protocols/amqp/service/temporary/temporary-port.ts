@@ -3,20 +3,20 @@
  * permission.
  */
 
-import type { Authored } from "../../../../base/access/authors.js";
-import type { OpenBytePipe } from "../../../../base/byte-pipe.js";
-import type { CallContext } from "../../../../base/call-context.js";
-import type { QuireError } from "../../../../base/errors.js";
-import type { NodeId } from "../../../../base/ids.js";
-import type { Sliced } from "../../../../base/scheduler/sliced.js";
-import type { BrokerInfo } from "../../../../core/cluster/view.js";
-import type { FieldTable } from "../../model/field-table.js";
-import type { AmqpMessage } from "../../model/message.js";
-import type { AmqpName, AmqpQueueSpec, BindingSpec, QueueRules } from "../../model/topology.js";
-import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
-import type { ListedChannel, ListedChannels, ListedConnection } from "../listed-channels.js";
-import type { ListedConsumer, ListedConsumers } from "../listed-consumers.js";
-import type { TopologyCall } from "../topology-port.js";
+import type { Authored } from "../../../../base/access/authors.ts";
+import type { OpenBytePipe } from "../../../../base/byte-pipe.ts";
+import type { CallContext } from "../../../../base/call-context.ts";
+import type { QuireError } from "../../../../base/errors.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import type { Sliced } from "../../../../base/scheduler/sliced.ts";
+import type { BrokerInfo } from "../../../../core/cluster/view.ts";
+import type { FieldTable } from "../../model/field-table.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import type { AmqpName, AmqpQueueSpec, BindingSpec, QueueRules } from "../../model/topology.ts";
+import type { AmqpQueue, QueueCounts } from "../amqp-queue.ts";
+import type { ListedChannel, ListedChannels, ListedConnection } from "../listed-channels.ts";
+import type { ListedConsumer, ListedConsumers } from "../listed-consumers.ts";
+import type { TopologyCall } from "../topology-port.ts";
 
 /** The queue from which a channel consumes direct replies. Each reply address begins with this name and a dot. */
 export const REPLY_TO = "amq.rabbitmq.reply-to";

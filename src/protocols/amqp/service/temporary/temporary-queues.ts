@@ -1,32 +1,32 @@
-import type { OpenBytePipe } from "../../../../base/byte-pipe.js";
-import type { CallContext } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { NodeId } from "../../../../base/ids.js";
-import { type Sliced, scan } from "../../../../base/scheduler/sliced.js";
-import { temporaryLimits } from "../../model/amqp-limits.js";
-import { describeObject } from "../../model/amqp-refusals.js";
-import type { AmqpMessage } from "../../model/message.js";
-import type { AmqpName, AmqpQueueSpec } from "../../model/topology.js";
-import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { sendDeadLetters } from "../dead-letters/send-dead-letters.js";
-import { type ListedChannel, ListedChannels, type ListedConnection } from "../listed-channels.js";
-import { type ListedConsumer, ListedConsumers } from "../listed-consumers.js";
-import type { TopologyCall } from "../topology-port.js";
-import { ChosenNames } from "./names/chosen-names.js";
-import type { Lease } from "./names/name-leases.js";
-import { keyOf, nameOfKey, newStart } from "./names/queue-names.js";
-import { OwnQueues } from "./own-queues.js";
-import { MemoryBudget } from "./queue/memory-budget.js";
-import { MemoryQueue } from "./queue/memory-queue.js";
-import type { QueueBindings } from "./queue-bindings.js";
-import { Guests } from "./relay/guests.js";
-import type { DeleteOptions, QueueAddress } from "./relay/notes.js";
-import { RemoteOwners } from "./relay/remote-owners.js";
-import { RemoteQueue } from "./relay/remote-queue.js";
-import { ReplyAddresses } from "./reply-addresses.js";
-import { retries, within } from "./retries.js";
-import type { TemporaryParts } from "./temporary-parts.js";
+import type { OpenBytePipe } from "../../../../base/byte-pipe.ts";
+import type { CallContext } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import { type Sliced, scan } from "../../../../base/scheduler/sliced.ts";
+import { temporaryLimits } from "../../model/amqp-limits.ts";
+import { describeObject } from "../../model/amqp-refusals.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import type { AmqpName, AmqpQueueSpec } from "../../model/topology.ts";
+import type { AmqpQueue, QueueCounts } from "../amqp-queue.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { sendDeadLetters } from "../dead-letters/send-dead-letters.ts";
+import { type ListedChannel, ListedChannels, type ListedConnection } from "../listed-channels.ts";
+import { type ListedConsumer, ListedConsumers } from "../listed-consumers.ts";
+import type { TopologyCall } from "../topology-port.ts";
+import { ChosenNames } from "./names/chosen-names.ts";
+import type { Lease } from "./names/name-leases.ts";
+import { keyOf, nameOfKey, newStart } from "./names/queue-names.ts";
+import { OwnQueues } from "./own-queues.ts";
+import { MemoryBudget } from "./queue/memory-budget.ts";
+import { MemoryQueue } from "./queue/memory-queue.ts";
+import type { QueueBindings } from "./queue-bindings.ts";
+import { Guests } from "./relay/guests.ts";
+import type { DeleteOptions, QueueAddress } from "./relay/notes.ts";
+import { RemoteOwners } from "./relay/remote-owners.ts";
+import { RemoteQueue } from "./relay/remote-queue.ts";
+import { ReplyAddresses } from "./reply-addresses.ts";
+import { retries, within } from "./retries.ts";
+import type { TemporaryParts } from "./temporary-parts.ts";
 import type {
   BindingWatcher,
   ExchangeBinding,
@@ -34,7 +34,7 @@ import type {
   StoredTopology,
   TemporaryBinding,
   TemporaryQueues,
-} from "./temporary-port.js";
+} from "./temporary-port.ts";
 
 /** `routing.amqp` need not exist yet. */
 export const createTemporaryQueues = (routing: AmqpRouting, stored: StoredTopology): TemporaryQueues =>

@@ -1,15 +1,15 @@
 /** The requests between brokers about AMQP's stored objects. */
 
-import { type CallContext, countdown, ownCall } from "../../../../base/call-context.js";
-import { features } from "../../../../base/feature-level.js";
-import type { NodeId } from "../../../../base/ids.js";
-import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js";
-import { awaitView } from "../../../../server/routing/await-view.js";
-import { onCluster } from "../../../../server/routing/needs.js";
-import type { AskBroker } from "../../../../server/routing/peers/peer-call.js";
-import type { AmqpCommand, AmqpOutcome } from "../../state/amqp-info.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { LeaseHolders } from "./lease-holders.js";
+import { type CallContext, countdown, ownCall } from "../../../../base/call-context.ts";
+import { features } from "../../../../base/feature-level.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.ts";
+import { awaitView } from "../../../../server/routing/await-view.ts";
+import { onCluster } from "../../../../server/routing/needs.ts";
+import type { AskBroker } from "../../../../server/routing/peers/peer-call.ts";
+import type { AmqpCommand, AmqpOutcome } from "../../state/amqp-info.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { LeaseHolders } from "./lease-holders.ts";
 
 export interface AmqpCalls {
   change(request: { readonly command: AmqpCommand }, call: CallContext): Promise<AmqpOutcome>;

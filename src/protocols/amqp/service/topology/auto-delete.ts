@@ -1,12 +1,12 @@
-import { type CallContext, countdown, ownCall } from "../../../../base/call-context.js";
-import { QuireError, toRefusal } from "../../../../base/errors.js";
-import type { Timer } from "../../../../base/ports.js";
-import type { ExchangeInfo } from "../../model/topology.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import type { Binding } from "./binding-index.js";
-import type { Router } from "./router.js";
-import type { StoredChanges } from "./stored-changes.js";
+import { type CallContext, countdown, ownCall } from "../../../../base/call-context.ts";
+import { QuireError, toRefusal } from "../../../../base/errors.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import type { ExchangeInfo } from "../../model/topology.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import type { Binding } from "./binding-index.ts";
+import type { Router } from "./router.ts";
+import type { StoredChanges } from "./stored-changes.ts";
 
 /** The time after which any broker deletes an exchange that the broker in charge has left. */
 const FALLBACK_MS = 10_000;

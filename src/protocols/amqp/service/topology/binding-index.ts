@@ -1,15 +1,15 @@
 /** Finds the bindings of one exchange that match a message. Each type of exchange has its own index. */
 
-import { SetsByKey } from "../../../../base/algorithms/sets-by-key.js";
-import { comparableOf } from "../../model/equivalence.js";
-import type { RoutingType } from "../../model/exchange-rules.js";
-import { type FieldTable, fieldOf, stringOf } from "../../model/field-table.js";
-import type { AmqpMessage } from "../../model/message.js";
-import type { ExchangeSpec } from "../../model/topology.js";
-import type { StoredBinding } from "../../state/amqp-info.js";
-import type { AmqpQueue } from "../amqp-queue.js";
-import { HashIndex } from "./hash-index.js";
-import { TopicTrie } from "./topic-trie.js";
+import { SetsByKey } from "../../../../base/algorithms/sets-by-key.ts";
+import { comparableOf } from "../../model/equivalence.ts";
+import type { RoutingType } from "../../model/exchange-rules.ts";
+import { type FieldTable, fieldOf, stringOf } from "../../model/field-table.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import type { ExchangeSpec } from "../../model/topology.ts";
+import type { StoredBinding } from "../../state/amqp-info.ts";
+import type { AmqpQueue } from "../amqp-queue.ts";
+import { HashIndex } from "./hash-index.ts";
+import { TopicTrie } from "./topic-trie.ts";
 
 /** A stored binding, or that of a temporary queue. */
 export interface Binding extends StoredBinding {

@@ -1,6 +1,6 @@
 /** Counts bindings by their exchange. */
-import { type Sliced, scan } from "../../../../base/scheduler/sliced.js";
-import type { AmqpName, BindingSpec } from "../../model/topology.js";
+import { type Sliced, scan } from "../../../../base/scheduler/sliced.ts";
+import type { AmqpName, BindingSpec } from "../../model/topology.ts";
 
 export const exchangeKey = ({ vhost, name }: AmqpName): string => `${vhost}\0${name}`;
 

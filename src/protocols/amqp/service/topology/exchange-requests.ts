@@ -3,23 +3,23 @@
  * the reply code.
  */
 
-import { implied } from "../../../../base/access/access.js";
-import { onQueue } from "../../../../base/access/scoped-rule-names.js";
-import { QuireError } from "../../../../base/errors.js";
-import { onExchange } from "../../model/amqp-permissions.js";
-import { amqpQueueNotFound, describeObject, exchangeNotFound, preconditionFailed } from "../../model/amqp-refusals.js";
-import { checkBinding, checkExchangeLevel, checkExchangeSpec, checkSameExchange } from "../../model/exchange-rules.js";
-import { fieldOf, stringOf } from "../../model/field-table.js";
-import { pack } from "../../model/packed.js";
-import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.js";
-import type { AmqpName, BindingSpec, ExchangeInfo, ExchangeSpec } from "../../model/topology.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import type { AmqpQueue } from "../amqp-queue.js";
-import { authorsFor, joinBindingAuthors, joinExchangeAuthors } from "../rights/declare-routes.js";
-import { onTopicOf, toAlternate, toBind } from "../rights/route-needs.js";
-import { type ExchangeBinding, REPLY_TO } from "../temporary/temporary-port.js";
-import type { TopologyCall } from "../topology-port.js";
-import type { KnownTopology } from "./known-topology.js";
+import { implied } from "../../../../base/access/access.ts";
+import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { onExchange } from "../../model/amqp-permissions.ts";
+import { amqpQueueNotFound, describeObject, exchangeNotFound, preconditionFailed } from "../../model/amqp-refusals.ts";
+import { checkBinding, checkExchangeLevel, checkExchangeSpec, checkSameExchange } from "../../model/exchange-rules.ts";
+import { fieldOf, stringOf } from "../../model/field-table.ts";
+import { pack } from "../../model/packed.ts";
+import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.ts";
+import type { AmqpName, BindingSpec, ExchangeInfo, ExchangeSpec } from "../../model/topology.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import type { AmqpQueue } from "../amqp-queue.ts";
+import { authorsFor, joinBindingAuthors, joinExchangeAuthors } from "../rights/declare-routes.ts";
+import { onTopicOf, toAlternate, toBind } from "../rights/route-needs.ts";
+import { type ExchangeBinding, REPLY_TO } from "../temporary/temporary-port.ts";
+import type { TopologyCall } from "../topology-port.ts";
+import type { KnownTopology } from "./known-topology.ts";
 import {
   accessRefused,
   begin,
@@ -31,7 +31,7 @@ import {
   lookUpQueue,
   RESERVED_PREFIX,
   toInspect,
-} from "./requests.js";
+} from "./requests.ts";
 
 function checkNotDefault(name: string): void {
   if (name === "") throw accessRefused("operation not permitted on the default exchange");

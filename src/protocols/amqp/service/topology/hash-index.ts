@@ -1,11 +1,11 @@
 /** Chooses the destination of a message among the bindings of a consistent-hash exchange. */
-import { crc32 } from "../../../../base/algorithms/crc32.js";
-import { murmur2 } from "../../../../base/algorithms/murmur2.js";
-import { hashedBytesOf } from "../../model/consistent-hash.js";
-import type { AmqpMessage } from "../../model/message.js";
-import { bytesOf } from "../../model/short-text.js";
-import type { ExchangeSpec } from "../../model/topology.js";
-import type { Binding, BindingIndex } from "./binding-index.js";
+import { crc32 } from "../../../../base/algorithms/crc32.ts";
+import { murmur2 } from "../../../../base/algorithms/murmur2.ts";
+import { hashedBytesOf } from "../../model/consistent-hash.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import { bytesOf } from "../../model/short-text.ts";
+import type { ExchangeSpec } from "../../model/topology.ts";
+import type { Binding, BindingIndex } from "./binding-index.ts";
 
 /** Scoring this many bindings costs about as much as following one. */
 const SCORES_PER_WORK = 8;

@@ -1,7 +1,7 @@
-import type { CallContext } from "../../../../base/call-context.js";
-import { toRefusal } from "../../../../base/errors.js";
-import { filterSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.js";
-import type { AmqpMessage } from "../../model/message.js";
+import type { CallContext } from "../../../../base/call-context.ts";
+import { toRefusal } from "../../../../base/errors.ts";
+import { filterSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.ts";
+import type { AmqpMessage } from "../../model/message.ts";
 import type {
   AmqpName,
   BindingSpec,
@@ -10,21 +10,21 @@ import type {
   QueueType,
   StoredQueueInfo,
   VhostDetails,
-} from "../../model/topology.js";
-import type { AmqpChange, AmqpView } from "../../state/amqp-info.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import type { AmqpQueue } from "../amqp-queue.js";
-import type { AmqpRouting } from "../amqp-routing.js";
-import { RouteRights } from "../rights/route-rights.js";
-import { StoredQueue } from "../stored/stored-queue.js";
-import { StreamQueue } from "../stream-queue.js";
-import type { TemporaryQueues } from "../temporary/temporary-port.js";
-import type { Origin, Route, TopologyView } from "../topology-port.js";
-import { AutoDelete } from "./auto-delete.js";
-import { countBySource, exchangeKey } from "./count-by-source.js";
-import { MetadataLease } from "./metadata-lease.js";
-import { Router } from "./router.js";
-import { StoredChanges } from "./stored-changes.js";
+} from "../../model/topology.ts";
+import type { AmqpChange, AmqpView } from "../../state/amqp-info.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import type { AmqpQueue } from "../amqp-queue.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
+import { RouteRights } from "../rights/route-rights.ts";
+import { StoredQueue } from "../stored/stored-queue.ts";
+import { StreamQueue } from "../stream-queue.ts";
+import type { TemporaryQueues } from "../temporary/temporary-port.ts";
+import type { Origin, Route, TopologyView } from "../topology-port.ts";
+import { AutoDelete } from "./auto-delete.ts";
+import { countBySource, exchangeKey } from "./count-by-source.ts";
+import { MetadataLease } from "./metadata-lease.ts";
+import { Router } from "./router.ts";
+import { StoredChanges } from "./stored-changes.ts";
 
 /** Joins the stored objects and the temporary queues, and keeps the router up to date with both. */
 export class KnownTopology implements TopologyView {

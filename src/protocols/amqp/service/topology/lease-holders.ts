@@ -1,6 +1,6 @@
-import type { NodeId } from "../../../../base/ids.js";
-import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js";
-import type { AmqpRouting } from "../amqp-routing.js";
+import type { NodeId } from "../../../../base/ids.ts";
+import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
 
 /** The leases that the controller has granted in its term. */
 class Grants {

@@ -1,8 +1,8 @@
-import type { Topology } from "../topology-port.js";
-import { bind, declareExchange, deleteExchange, inspectExchange, unbind } from "./exchange-requests.js";
-import { KnownTopology } from "./known-topology.js";
-import { declareQueue, deleteQueue, inspectQueue, useQueue } from "./queue-requests.js";
-import { changeVhost, createVhost, deletePolicy, deleteVhost, setPolicy } from "./vhost-requests.js";
+import type { Topology } from "../topology-port.ts";
+import { bind, declareExchange, deleteExchange, inspectExchange, unbind } from "./exchange-requests.ts";
+import { KnownTopology } from "./known-topology.ts";
+import { declareQueue, deleteQueue, inspectQueue, useQueue } from "./queue-requests.ts";
+import { changeVhost, createVhost, deletePolicy, deleteVhost, setPolicy } from "./vhost-requests.ts";
 
 /** Adds the requests to this broker's view. */
 export class LocalTopology extends KnownTopology implements Topology {

@@ -1,11 +1,11 @@
-import { type CallContext, countdown, ownCall } from "../../../../base/call-context.js";
-import { QuireError, toRefusal } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import type { NodeId } from "../../../../base/ids.js";
-import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js";
-import { awaitView } from "../../../../server/routing/await-view.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import type { AmqpRouting } from "../amqp-routing.js";
+import { type CallContext, countdown, ownCall } from "../../../../base/call-context.ts";
+import { QuireError, toRefusal } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.ts";
+import { awaitView } from "../../../../server/routing/await-view.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
 
 /**
  * Shorter than the time for which a change waits for a broker. The difference allows for clocks that run at different

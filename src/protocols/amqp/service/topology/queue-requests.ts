@@ -3,20 +3,20 @@
  * declarations, and the loser of a race starts again.
  */
 
-import type { Operation, Permission } from "../../../../base/access/access.js";
-import { onQueue } from "../../../../base/access/scoped-rule-names.js";
-import { countdown } from "../../../../base/call-context.js";
-import { QuireError, toRefusal } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { checkTopicName } from "../../../../base/names.js";
-import { ABANDONED_BY_DEFAULT } from "../../../../base/queues/abandonment-rules.js";
-import { checkNotCompanion } from "../../../../base/topics/companion-topic.js";
-import type { PartitionAnswer } from "../../../../core/broker/queues/queues-port.js";
-import { onExchange, onServerNamedQueues } from "../../model/amqp-permissions.js";
-import { amqpQueueNotFound, describeObject, preconditionFailed } from "../../model/amqp-refusals.js";
-import { fieldOf } from "../../model/field-table.js";
-import { pack } from "../../model/packed.js";
-import { isClientLocal } from "../../model/queue-arguments.js";
+import type { Operation, Permission } from "../../../../base/access/access.ts";
+import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
+import { countdown } from "../../../../base/call-context.ts";
+import { QuireError, toRefusal } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { checkTopicName } from "../../../../base/names.ts";
+import { ABANDONED_BY_DEFAULT } from "../../../../base/queues/abandonment-rules.ts";
+import { checkNotCompanion } from "../../../../base/topics/companion-topic.ts";
+import type { PartitionAnswer } from "../../../../core/broker/queues/queues-port.ts";
+import { onExchange, onServerNamedQueues } from "../../model/amqp-permissions.ts";
+import { amqpQueueNotFound, describeObject, preconditionFailed } from "../../model/amqp-refusals.ts";
+import { fieldOf } from "../../model/field-table.ts";
+import { pack } from "../../model/packed.ts";
+import { isClientLocal } from "../../model/queue-arguments.ts";
 import {
   adoptedTopicOf,
   checkQueueSpec,
@@ -24,18 +24,18 @@ import {
   isTemporary,
   queueRulesOf,
   withDefaultType,
-} from "../../model/queue-rules.js";
-import type { AmqpName, AmqpQueueSpec } from "../../model/topology.js";
-import type { DeclareAmqpQueue, ExistingTopic } from "../../state/amqp-info.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
-import { authorsFor, joinQueueAuthors } from "../rights/declare-routes.js";
-import { toDeleteStorage } from "../rights/denied-changes.js";
-import { onTopicOf, toReach } from "../rights/route-needs.js";
-import { StoredQueue } from "../stored/stored-queue.js";
-import { isMadeStoredName, makeStoredName } from "../temporary/names/queue-names.js";
-import type { DeclaredQueue, QueueDeletion, TopologyCall } from "../topology-port.js";
-import type { KnownTopology } from "./known-topology.js";
+} from "../../model/queue-rules.ts";
+import type { AmqpName, AmqpQueueSpec } from "../../model/topology.ts";
+import type { DeclareAmqpQueue, ExistingTopic } from "../../state/amqp-info.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import type { AmqpQueue, QueueCounts } from "../amqp-queue.ts";
+import { authorsFor, joinQueueAuthors } from "../rights/declare-routes.ts";
+import { toDeleteStorage } from "../rights/denied-changes.ts";
+import { onTopicOf, toReach } from "../rights/route-needs.ts";
+import { StoredQueue } from "../stored/stored-queue.ts";
+import { isMadeStoredName, makeStoredName } from "../temporary/names/queue-names.ts";
+import type { DeclaredQueue, QueueDeletion, TopologyCall } from "../topology-port.ts";
+import type { KnownTopology } from "./known-topology.ts";
 import {
   begin,
   change,
@@ -46,8 +46,8 @@ import {
   checkVhost,
   lookUpQueue,
   toInspect,
-} from "./requests.js";
-import { retrying } from "./stored-changes.js";
+} from "./requests.ts";
+import { retrying } from "./stored-changes.ts";
 
 const EMPTY: QueueCounts = { ready: 0, unacknowledged: 0, consumers: 0 };
 /**

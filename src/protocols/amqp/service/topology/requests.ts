@@ -1,19 +1,19 @@
 /** The steps that the requests of `TopologyAdmin` share. */
 
-import { implied, type Permission } from "../../../../base/access/access.js";
-import type { CallContext } from "../../../../base/call-context.js";
-import { QuireError, toQuireError } from "../../../../base/errors.js";
-import { features } from "../../../../base/feature-level.js";
-import { requireFeature } from "../../../../base/refusals.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { preconditionFailed, queueLocked, vhostNotFound } from "../../model/amqp-refusals.js";
-import { byteLengthOf } from "../../model/short-text.js";
-import type { AmqpName } from "../../model/topology.js";
-import type { AmqpCommand, AmqpOutcome } from "../../state/amqp-info.js";
-import type { AmqpQueue } from "../amqp-queue.js";
-import { REPLY_TO } from "../temporary/temporary-port.js";
-import type { TopologyCall } from "../topology-port.js";
-import type { KnownTopology } from "./known-topology.js";
+import { implied, type Permission } from "../../../../base/access/access.ts";
+import type { CallContext } from "../../../../base/call-context.ts";
+import { QuireError, toQuireError } from "../../../../base/errors.ts";
+import { features } from "../../../../base/feature-level.ts";
+import { requireFeature } from "../../../../base/refusals.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { preconditionFailed, queueLocked, vhostNotFound } from "../../model/amqp-refusals.ts";
+import { byteLengthOf } from "../../model/short-text.ts";
+import type { AmqpName } from "../../model/topology.ts";
+import type { AmqpCommand, AmqpOutcome } from "../../state/amqp-info.ts";
+import type { AmqpQueue } from "../amqp-queue.ts";
+import { REPLY_TO } from "../temporary/temporary-port.ts";
+import type { TopologyCall } from "../topology-port.ts";
+import type { KnownTopology } from "./known-topology.ts";
 
 export const RESERVED_PREFIX = "amq.";
 

@@ -1,20 +1,20 @@
-import type { Permission } from "../../../../base/access/access.js";
-import type { Authored } from "../../../../base/access/authors.js";
-import { SetsByKey } from "../../../../base/algorithms/sets-by-key.js";
-import type { QuireError } from "../../../../base/errors.js";
-import { finish, type Sliced } from "../../../../base/scheduler/sliced.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { bindingKey } from "../../model/binding-key.js";
-import { routingTypeOf } from "../../model/exchange-rules.js";
-import { fieldOf, stringOf } from "../../model/field-table.js";
-import type { AmqpMessage } from "../../model/message.js";
-import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.js";
-import { routingKeysOf } from "../../model/routing-keys.js";
-import type { AmqpName, BindingSpec, ExchangeInfo } from "../../model/topology.js";
-import type { AmqpView } from "../../state/amqp-info.js";
-import type { AmqpQueue } from "../amqp-queue.js";
-import type { Origin, Route } from "../topology-port.js";
-import { type Binding, type BindingIndex, CREATE_INDEX } from "./binding-index.js";
+import type { Permission } from "../../../../base/access/access.ts";
+import type { Authored } from "../../../../base/access/authors.ts";
+import { SetsByKey } from "../../../../base/algorithms/sets-by-key.ts";
+import type { QuireError } from "../../../../base/errors.ts";
+import { finish, type Sliced } from "../../../../base/scheduler/sliced.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { bindingKey } from "../../model/binding-key.ts";
+import { routingTypeOf } from "../../model/exchange-rules.ts";
+import { fieldOf, stringOf } from "../../model/field-table.ts";
+import type { AmqpMessage } from "../../model/message.ts";
+import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.ts";
+import { routingKeysOf } from "../../model/routing-keys.ts";
+import type { AmqpName, BindingSpec, ExchangeInfo } from "../../model/topology.ts";
+import type { AmqpView } from "../../state/amqp-info.ts";
+import type { AmqpQueue } from "../amqp-queue.ts";
+import type { Origin, Route } from "../topology-port.ts";
+import { type Binding, type BindingIndex, CREATE_INDEX } from "./binding-index.ts";
 
 interface Indexed {
   readonly index: BindingIndex;

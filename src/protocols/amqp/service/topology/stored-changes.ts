@@ -1,14 +1,14 @@
-import { type CallContext, countdown, ownCall } from "../../../../base/call-context.js";
-import { QuireError, toRefusal } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import type { NodeId } from "../../../../base/ids.js";
-import { retryDelayMs } from "../../../../base/retry.js";
-import { delay } from "../../../../base/waiting.js";
-import { awaitBrokers, BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js";
-import { awaitView } from "../../../../server/routing/await-view.js";
-import type { AmqpCommand, AmqpOutcome } from "../../state/amqp-info.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import type { AmqpRouting } from "../amqp-routing.js";
+import { type CallContext, countdown, ownCall } from "../../../../base/call-context.ts";
+import { QuireError, toRefusal } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import { retryDelayMs } from "../../../../base/retry.ts";
+import { delay } from "../../../../base/waiting.ts";
+import { awaitBrokers, BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.ts";
+import { awaitView } from "../../../../server/routing/await-view.ts";
+import type { AmqpCommand, AmqpOutcome } from "../../state/amqp-info.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import type { AmqpRouting } from "../amqp-routing.ts";
 
 /** The maximum time for all attempts together, unless the caller's deadline is earlier. */
 const RETRY_MS_MAX = 30_000;

@@ -1,13 +1,13 @@
 /** The requests about virtual hosts and their policies. */
 
-import { features, supports } from "../../../../base/feature-level.js";
-import { requireFeature } from "../../../../base/refusals.js";
-import { shown } from "../../../../base/shown.js";
-import { onCluster } from "../../../../server/routing/needs.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { onVhost } from "../../model/amqp-permissions.js";
-import { preconditionFailed } from "../../model/amqp-refusals.js";
-import { checkPolicyDefinition } from "../../model/policy-definition.js";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { requireFeature } from "../../../../base/refusals.ts";
+import { shown } from "../../../../base/shown.ts";
+import { onCluster } from "../../../../server/routing/needs.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { onVhost } from "../../model/amqp-permissions.ts";
+import { preconditionFailed } from "../../model/amqp-refusals.ts";
+import { checkPolicyDefinition } from "../../model/policy-definition.ts";
 import {
   type AmqpName,
   type PolicySpec,
@@ -15,15 +15,15 @@ import {
   type QueueType,
   type VhostDetails,
   type VhostSpec,
-} from "../../model/topology.js";
-import { changedDetails, checkDetails } from "../../model/vhost-details.js";
-import type { AmqpCommand } from "../../state/amqp-info.js";
-import { amqpOf } from "../../state/local-amqp.js";
-import { authoredPolicy } from "../rights/declare-routes.js";
-import { checkPolicyChange, checkVhostDeletion } from "../rights/denied-changes.js";
-import type { TopologyCall } from "../topology-port.js";
-import type { KnownTopology } from "./known-topology.js";
-import { begin, change, checkShortText, checkVhost } from "./requests.js";
+} from "../../model/topology.ts";
+import { changedDetails, checkDetails } from "../../model/vhost-details.ts";
+import type { AmqpCommand } from "../../state/amqp-info.ts";
+import { amqpOf } from "../../state/local-amqp.ts";
+import { authoredPolicy } from "../rights/declare-routes.ts";
+import { checkPolicyChange, checkVhostDeletion } from "../rights/denied-changes.ts";
+import type { TopologyCall } from "../topology-port.ts";
+import type { KnownTopology } from "./known-topology.ts";
+import { begin, change, checkShortText, checkVhost } from "./requests.ts";
 
 export async function createVhost(
   known: KnownTopology,

@@ -1,19 +1,19 @@
 /** Answers the requests for one partition of an AMQP queue. Each sees everything that was confirmed before it. */
 
-import { unreachable } from "../../../../base/assert.js";
-import type { QuireError } from "../../../../base/errors.js";
-import { queueLimits } from "../../../../base/limits.js";
-import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.js";
-import { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.js";
-import { notReady } from "../../../../core/broker/queues/dispatch/not-ready.js";
+import { unreachable } from "../../../../base/assert.ts";
+import type { QuireError } from "../../../../base/errors.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.ts";
+import { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.ts";
+import { notReady } from "../../../../core/broker/queues/dispatch/not-ready.ts";
 import type {
   ConsumerRequests,
   PartitionAnswer,
   PartitionRequest,
-} from "../../../../core/broker/queues/queues-port.js";
-import { readableOffset } from "../../../../core/broker/readable-range.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import type { Consumers } from "./consumers.js";
+} from "../../../../core/broker/queues/queues-port.ts";
+import { readableOffset } from "../../../../core/broker/readable-range.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import type { Consumers } from "./consumers.ts";
 
 const MARKER_LOOK_MS = 4;
 

@@ -1,9 +1,9 @@
-import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.js";
-import type { GroupLeases } from "../../../../core/broker/queues/dispatch/group-leases.js";
-import type { Taker } from "../../../../core/broker/queues/queues-port.js";
-import type { ServedGroupState } from "../../../../core/broker/queues/state/served-group-state.js";
-import { brokerOfWorker } from "../../model/worker-id.js";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.ts";
+import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.ts";
+import type { GroupLeases } from "../../../../core/broker/queues/dispatch/group-leases.ts";
+import type { Taker } from "../../../../core/broker/queues/queues-port.ts";
+import type { ServedGroupState } from "../../../../core/broker/queues/state/served-group-state.ts";
+import { brokerOfWorker } from "../../model/worker-id.ts";
 
 const FIRST_CREDIT_MS = 1_000;
 

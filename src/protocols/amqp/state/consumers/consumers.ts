@@ -1,36 +1,36 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { Timer } from "../../../../base/ports.js";
-import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.js";
-import type { JobLoader } from "../../../../core/broker/queues/dispatch/job-loader.js";
-import type { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.js";
-import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
-import { FencedQueue } from "../../../../core/broker/queues/order/fenced-queue.js";
-import type { ConsumerRules } from "../../../../core/broker/queues/queue-policy.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.ts";
+import type { JobLoader } from "../../../../core/broker/queues/dispatch/job-loader.ts";
+import type { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.ts";
+import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.ts";
+import { FencedQueue } from "../../../../core/broker/queues/order/fenced-queue.ts";
+import type { ConsumerRules } from "../../../../core/broker/queues/queue-policy.ts";
 import type {
   ConsumerRequests,
   PartitionAnswer,
   PartitionRequest,
   QueueWait,
   Taker,
-} from "../../../../core/broker/queues/queues-port.js";
-import type { GroupState } from "../../../../core/broker/queues/state/group-state.js";
-import { readPage } from "../../../../core/broker/queues/state/marks.js";
+} from "../../../../core/broker/queues/queues-port.ts";
+import type { GroupState } from "../../../../core/broker/queues/state/group-state.ts";
+import { readPage } from "../../../../core/broker/queues/state/marks.ts";
 import type {
   ConsumerTerms,
   ServedGroupState,
   ServedStep,
-} from "../../../../core/broker/queues/state/served-group-state.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { SERVER_NAME_PREFIX } from "../../model/queue-rules.js";
-import type { ServedQueue } from "../../model/topology.js";
-import { brokerOfWorker } from "../../model/worker-id.js";
-import { hasLengthLimit } from "../message-limits/length-admission.js";
-import { MessageLimits } from "../message-limits/message-limits.js";
-import { answerConsumerRequest } from "./consumer-requests.js";
-import { ConsumerTurns } from "./consumer-turns.js";
-import { type EndingParts, QueueCloser } from "./queue-closer.js";
-import { QueueExpiry } from "./queue-expiry.js";
-import { SendHorizon } from "./send-horizon.js";
+} from "../../../../core/broker/queues/state/served-group-state.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { SERVER_NAME_PREFIX } from "../../model/queue-rules.ts";
+import type { ServedQueue } from "../../model/topology.ts";
+import { brokerOfWorker } from "../../model/worker-id.ts";
+import { hasLengthLimit } from "../message-limits/length-admission.ts";
+import { MessageLimits } from "../message-limits/message-limits.ts";
+import { answerConsumerRequest } from "./consumer-requests.ts";
+import { ConsumerTurns } from "./consumer-turns.ts";
+import { type EndingParts, QueueCloser } from "./queue-closer.ts";
+import { QueueExpiry } from "./queue-expiry.ts";
+import { SendHorizon } from "./send-horizon.ts";
 
 /**
  * The consumers of an AMQP queue in one partition that this broker leads. The replicated state lists them, so their

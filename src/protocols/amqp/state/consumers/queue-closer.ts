@@ -1,9 +1,9 @@
-import { toQuireError } from "../../../../base/errors.js";
-import type { Timer } from "../../../../base/ports.js";
-import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.js";
-import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
-import type { PartitionAnswer, PartitionRequest } from "../../../../core/broker/queues/queues-port.js";
-import type { Closure, ServedGroupState } from "../../../../core/broker/queues/state/served-group-state.js";
+import { toQuireError } from "../../../../base/errors.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.ts";
+import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.ts";
+import type { PartitionAnswer, PartitionRequest } from "../../../../core/broker/queues/queues-port.ts";
+import type { Closure, ServedGroupState } from "../../../../core/broker/queues/state/served-group-state.ts";
 
 /** The time after which the leader deletes a closed queue itself, because the broker that has asked may have failed. */
 const FALLBACK_MS = 2_000;

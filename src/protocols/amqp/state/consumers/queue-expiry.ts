@@ -1,10 +1,10 @@
-import { toQuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import type { Timer } from "../../../../base/ports.js";
-import { Backoff } from "../../../../base/retry.js";
-import { DELAY_MS_MAX, delay } from "../../../../base/waiting.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import type { EndingParts, QueueCloser } from "./queue-closer.js";
+import { toQuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import { Backoff } from "../../../../base/retry.ts";
+import { DELAY_MS_MAX, delay } from "../../../../base/waiting.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import type { EndingParts, QueueCloser } from "./queue-closer.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 const RETRY_MS = 1_000;

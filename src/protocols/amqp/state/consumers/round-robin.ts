@@ -1,10 +1,10 @@
-import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.js";
-import { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.js";
-import type { DistributedGroup, Distribution } from "../../../../core/broker/queues/queue-policy.js";
-import type { Taker } from "../../../../core/broker/queues/queues-port.js";
-import { WorkerShare } from "../../../../core/broker/queues/worker-share.js";
-import type { ConsumerTurns } from "./consumer-turns.js";
-import { Consumers } from "./consumers.js";
+import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.ts";
+import { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.ts";
+import type { DistributedGroup, Distribution } from "../../../../core/broker/queues/queue-policy.ts";
+import type { Taker } from "../../../../core/broker/queues/queues-port.ts";
+import { WorkerShare } from "../../../../core/broker/queues/worker-share.ts";
+import type { ConsumerTurns } from "./consumer-turns.ts";
+import { Consumers } from "./consumers.ts";
 
 /** AMQP users expect round robin for single messages, even at rates at which an ordinary group counts as busy. */
 const SERVINGS_MAX = 500;

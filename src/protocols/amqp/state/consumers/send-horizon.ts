@@ -1,7 +1,7 @@
-import { queueLimits } from "../../../../base/limits.js";
-import type { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.js";
-import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
-import type { Horizon, ServedGroupState } from "../../../../core/broker/queues/state/served-group-state.js";
+import { queueLimits } from "../../../../base/limits.ts";
+import type { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.ts";
+import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.ts";
+import type { Horizon, ServedGroupState } from "../../../../core/broker/queues/state/served-group-state.ts";
 
 /**
  * The horizon is ahead by the number of jobs in the current and the previous period. It is moved when half of that is

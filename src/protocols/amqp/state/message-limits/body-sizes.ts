@@ -1,4 +1,4 @@
-import type { GroupState } from "../../../../core/broker/queues/state/group-state.js";
+import type { GroupState } from "../../../../core/broker/queues/state/group-state.ts";
 
 const PAGE_SIZES = 256;
 

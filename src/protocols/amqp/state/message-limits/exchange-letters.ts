@@ -1,18 +1,18 @@
-import { LazyMap } from "../../../../base/algorithms/lazy-map.js";
-import { assert } from "../../../../base/assert.js";
-import { type QuireError, type Reason, toQuireError } from "../../../../base/errors.js";
-import { MIB, queueLimits } from "../../../../base/limits.js";
-import { metricsOf } from "../../../../base/metrics/metrics-of.js";
-import type { Timer } from "../../../../base/ports.js";
-import { Backoff } from "../../../../base/retry.js";
-import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.js";
-import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
-import type { ExchangeLetter } from "../../../../core/broker/queues/queues-port.js";
-import type { GroupState } from "../../../../core/broker/queues/state/group-state.js";
-import type { DeadReason } from "../../../../core/broker/queues/state/queue-steps.js";
-import { amqpMetrics } from "../../model/amqp-metrics.js";
-import type { DeathReason } from "../../model/death-reason.js";
-import type { ServedQueue } from "../../model/topology.js";
+import { LazyMap } from "../../../../base/algorithms/lazy-map.ts";
+import { assert } from "../../../../base/assert.ts";
+import { type QuireError, type Reason, toQuireError } from "../../../../base/errors.ts";
+import { MIB, queueLimits } from "../../../../base/limits.ts";
+import { metricsOf } from "../../../../base/metrics/metrics-of.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import { Backoff } from "../../../../base/retry.ts";
+import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.ts";
+import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.ts";
+import type { ExchangeLetter } from "../../../../core/broker/queues/queues-port.ts";
+import type { GroupState } from "../../../../core/broker/queues/state/group-state.ts";
+import type { DeadReason } from "../../../../core/broker/queues/state/queue-steps.ts";
+import { amqpMetrics } from "../../model/amqp-metrics.ts";
+import type { DeathReason } from "../../model/death-reason.ts";
+import type { ServedQueue } from "../../model/topology.ts";
 
 /** The approximate maximum size of the letters that are in memory. */
 const ROUND_BYTES = MIB;

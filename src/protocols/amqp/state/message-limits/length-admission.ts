@@ -1,16 +1,16 @@
-import { QuireError } from "../../../../base/errors.js";
-import { overflowError } from "../../../../base/queues/overflow.js";
-import { Compression } from "../../../../base/records/record-batch.js";
-import type { ProduceRequest } from "../../../../core/broker/data-plane-port.js";
-import type { RecordCodec } from "../../../../core/broker/formats/record-codec.js";
-import type { Reservation } from "../../../../core/broker/queues/queues-port.js";
-import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { queueFull } from "../../model/amqp-refusals.js";
-import { fieldOf, stringOf } from "../../model/field-table.js";
-import { type MessageRecord, messageOfRecord } from "../../model/message-record.js";
-import type { ServedQueue } from "../../model/topology.js";
-import type { BodySizes } from "./body-sizes.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { overflowError } from "../../../../base/queues/overflow.ts";
+import { Compression } from "../../../../base/records/record-batch.ts";
+import type { ProduceRequest } from "../../../../core/broker/data-plane-port.ts";
+import type { RecordCodec } from "../../../../core/broker/formats/record-codec.ts";
+import type { Reservation } from "../../../../core/broker/queues/queues-port.ts";
+import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { queueFull } from "../../model/amqp-refusals.ts";
+import { fieldOf, stringOf } from "../../model/field-table.ts";
+import { type MessageRecord, messageOfRecord } from "../../model/message-record.ts";
+import type { ServedQueue } from "../../model/topology.ts";
+import type { BodySizes } from "./body-sizes.ts";
 
 /** A queue at the moment at which a batch arrives. */
 export interface Occupancy {

@@ -1,8 +1,8 @@
-import { TimeHeap } from "../../../../base/algorithms/time-heap.js";
-import { OffsetSet } from "../../../../core/broker/formats/offset-set.js";
-import type { JobBatch } from "../../../../core/broker/queues/leader/job-batch.js";
-import type { GroupState } from "../../../../core/broker/queues/state/group-state.js";
-import { expiryMsOf, type QueueTtls } from "../../model/queue-ttl.js";
+import { TimeHeap } from "../../../../base/algorithms/time-heap.ts";
+import { OffsetSet } from "../../../../core/broker/formats/offset-set.ts";
+import type { JobBatch } from "../../../../core/broker/queues/leader/job-batch.ts";
+import type { GroupState } from "../../../../core/broker/queues/state/group-state.ts";
+import { expiryMsOf, type QueueTtls } from "../../model/queue-ttl.ts";
 
 /**
  * A message that arrives with a shorter TTL is first offered to the waiting consumers, unless it is older than this and

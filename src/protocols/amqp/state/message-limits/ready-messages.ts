@@ -1,8 +1,8 @@
-import { TimeHeap } from "../../../../base/algorithms/time-heap.js";
-import { OffsetSet } from "../../../../core/broker/formats/offset-set.js";
-import type { GroupState } from "../../../../core/broker/queues/state/group-state.js";
-import type { Marks } from "../../../../core/broker/queues/state/marks.js";
-import type { BodySizes } from "./body-sizes.js";
+import { TimeHeap } from "../../../../base/algorithms/time-heap.ts";
+import { OffsetSet } from "../../../../core/broker/formats/offset-set.ts";
+import type { GroupState } from "../../../../core/broker/queues/state/group-state.ts";
+import type { Marks } from "../../../../core/broker/queues/state/marks.ts";
+import type { BodySizes } from "./body-sizes.ts";
 
 /**
  * The messages that count toward the length limits of a queue: readable and due, and neither held by a consumer nor on

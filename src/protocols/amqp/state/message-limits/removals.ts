@@ -1,12 +1,12 @@
-import { queueLimits } from "../../../../base/limits.js";
-import { metricsOf } from "../../../../base/metrics/metrics-of.js";
-import { OffsetSet } from "../../../../core/broker/formats/offset-set.js";
-import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.js";
-import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
-import type { GroupState } from "../../../../core/broker/queues/state/group-state.js";
-import type { GroupStep } from "../../../../core/broker/queues/state/queue-steps.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { amqpMetrics } from "../../model/amqp-metrics.js";
+import { queueLimits } from "../../../../base/limits.ts";
+import { metricsOf } from "../../../../base/metrics/metrics-of.ts";
+import { OffsetSet } from "../../../../core/broker/formats/offset-set.ts";
+import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.ts";
+import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.ts";
+import type { GroupState } from "../../../../core/broker/queues/state/group-state.ts";
+import type { GroupStep } from "../../../../core/broker/queues/state/queue-steps.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { amqpMetrics } from "../../model/amqp-metrics.ts";
 
 const REASONS = ["maxlen", "expired"] as const;
 type Reason = (typeof REASONS)[number];

@@ -1,20 +1,20 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { features } from "../../../../base/feature-level.js";
-import { printable } from "../../../../base/text/fit-text.js";
-import { plural } from "../../../../base/text/format.js";
-import { namedThings } from "../../../../base/text/named-things.js";
-import { displayName } from "../../../../base/topics/display-name.js";
-import { queueWords } from "../../../../base/topics/name-words.js";
-import type { BackupPart, PartReport, RestoreTarget } from "../../../../tools/backup/backup-part.js";
-import { forEachLimited } from "../../../../tools/backup/for-each-limited.js";
-import { Milestone } from "../../../../tools/backup/milestones.js";
-import type { PlannedTopic } from "../../../../tools/backup/restore-plan.js";
-import type { RestorePoint, TopicPoint } from "../../../../tools/backup/restore-point.js";
-import { keptByCluster } from "../../../../tools/state-kinds/left-out.js";
-import { keyOfName } from "../../model/descriptions.js";
-import { captureAmqp } from "./capture-amqp.js";
-import { type AmqpPlan, amqpBetween, type PlannedQueue, planAmqp, restoreAmqp } from "./restore-amqp.js";
-import { restoredTtls } from "./restored-ttls.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { features } from "../../../../base/feature-level.ts";
+import { printable } from "../../../../base/text/fit-text.ts";
+import { plural } from "../../../../base/text/format.ts";
+import { namedThings } from "../../../../base/text/named-things.ts";
+import { displayName } from "../../../../base/topics/display-name.ts";
+import { queueWords } from "../../../../base/topics/name-words.ts";
+import type { BackupPart, PartReport, RestoreTarget } from "../../../../tools/backup/backup-part.ts";
+import { forEachLimited } from "../../../../tools/backup/for-each-limited.ts";
+import { Milestone } from "../../../../tools/backup/milestones.ts";
+import type { PlannedTopic } from "../../../../tools/backup/restore-plan.ts";
+import type { RestorePoint, TopicPoint } from "../../../../tools/backup/restore-point.ts";
+import { keptByCluster } from "../../../../tools/state-kinds/left-out.ts";
+import { keyOfName } from "../../model/descriptions.ts";
+import { captureAmqp } from "./capture-amqp.ts";
+import { type AmqpPlan, amqpBetween, type PlannedQueue, planAmqp, restoreAmqp } from "./restore-amqp.ts";
+import { restoredTtls } from "./restored-ttls.ts";
 import {
   type AmqpBackup,
   type AmqpQueueBackup,
@@ -24,7 +24,7 @@ import {
   objectsIn,
   queuesIn,
   savedRoutes,
-} from "./saved-amqp.js";
+} from "./saved-amqp.ts";
 
 const CALLS_AT_ONCE = 16;
 

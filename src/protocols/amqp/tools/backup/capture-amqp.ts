@@ -3,15 +3,15 @@
  * chooses queues.
  */
 
-import { authorshipIn } from "../../../../base/access/authors.js";
-import { groupBy } from "../../../../base/algorithms/group-by.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import type { CapturedPart, PartRun } from "../../../../tools/backup/backup-part.js";
-import type { CapturedTopic } from "../../../../tools/backup/capture.js";
-import type { TopicBackup } from "../../../../tools/backup/manifest.js";
-import { keyOfName } from "../../model/descriptions.js";
-import { pack } from "../../model/packed.js";
-import { detailsIn, hasDetails } from "../../model/vhost-details.js";
+import { authorshipIn } from "../../../../base/access/authors.ts";
+import { groupBy } from "../../../../base/algorithms/group-by.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import type { CapturedPart, PartRun } from "../../../../tools/backup/backup-part.ts";
+import type { CapturedTopic } from "../../../../tools/backup/capture.ts";
+import type { TopicBackup } from "../../../../tools/backup/manifest.ts";
+import { keyOfName } from "../../model/descriptions.ts";
+import { pack } from "../../model/packed.ts";
+import { detailsIn, hasDetails } from "../../model/vhost-details.ts";
 import {
   type AmqpBackup,
   type AmqpQueueBackup,
@@ -19,7 +19,7 @@ import {
   hasHashExchanges,
   isOfClient,
   savedRoutes,
-} from "./saved-amqp.js";
+} from "./saved-amqp.ts";
 
 /** A backup of chosen topics has only the virtual hosts of their queues. */
 export async function captureAmqp(

@@ -1,17 +1,17 @@
 /** Plans and restores the AMQP objects. Objects that the cluster has already stay unchanged. */
 
-import type { WithAuthorship } from "../../../../base/access/authors.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { Quire } from "../../../../client/index.js";
-import { forEachLimited } from "../../../../tools/backup/for-each-limited.js";
-import { type AuthorsPlan, keptAuthors } from "../../../../tools/backup/plan-authors.js";
-import { type AmqpObject, isBuiltIn, keyOfName } from "../../model/descriptions.js";
-import { unpack } from "../../model/packed.js";
-import { POLICY_KEYS, targetsOf } from "../../model/policy-definition.js";
-import { queueRulesOf, queueTypeOf } from "../../model/queue-rules.js";
-import type { AmqpName, PolicySpec } from "../../model/topology.js";
-import { hasDetails } from "../../model/vhost-details.js";
-import type { AmqpBackup, AmqpQueueBackup } from "./saved-amqp.js";
+import type { WithAuthorship } from "../../../../base/access/authors.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Quire } from "../../../../client/index.ts";
+import { forEachLimited } from "../../../../tools/backup/for-each-limited.ts";
+import { type AuthorsPlan, keptAuthors } from "../../../../tools/backup/plan-authors.ts";
+import { type AmqpObject, isBuiltIn, keyOfName } from "../../model/descriptions.ts";
+import { unpack } from "../../model/packed.ts";
+import { POLICY_KEYS, targetsOf } from "../../model/policy-definition.ts";
+import { queueRulesOf, queueTypeOf } from "../../model/queue-rules.ts";
+import type { AmqpName, PolicySpec } from "../../model/topology.ts";
+import { hasDetails } from "../../model/vhost-details.ts";
+import type { AmqpBackup, AmqpQueueBackup } from "./saved-amqp.ts";
 
 export interface PlannedQueue extends AmqpQueueBackup {
   readonly topic: string;

@@ -2,15 +2,15 @@
  * Lets restored AMQP messages keep their TTLs. A restore gives every record a new time of arrival, so offsets must tell
  * the periods of a queue apart.
  */
-import type { RestoreTarget } from "../../../../tools/backup/backup-part.js";
-import type { Destination } from "../../../../tools/backup/destination.js";
-import { chainName, chunkKey } from "../../../../tools/backup/manifest.js";
-import type { PartitionPoint, TopicPoint } from "../../../../tools/backup/restore-point.js";
-import { unpack } from "../../model/packed.js";
-import { queueRulesOf } from "../../model/queue-rules.js";
-import { ttlPeriod, ttlPeriodsOf } from "../../model/queue-ttl.js";
-import type { FormerTtl } from "../../model/topology.js";
-import type { AmqpBackup, AmqpQueueBackup } from "./saved-amqp.js";
+import type { RestoreTarget } from "../../../../tools/backup/backup-part.ts";
+import type { Destination } from "../../../../tools/backup/destination.ts";
+import { chainName, chunkKey } from "../../../../tools/backup/manifest.ts";
+import type { PartitionPoint, TopicPoint } from "../../../../tools/backup/restore-point.ts";
+import { unpack } from "../../model/packed.ts";
+import { queueRulesOf } from "../../model/queue-rules.ts";
+import { ttlPeriod, ttlPeriodsOf } from "../../model/queue-ttl.ts";
+import type { FormerTtl } from "../../model/topology.ts";
+import type { AmqpBackup, AmqpQueueBackup } from "./saved-amqp.ts";
 
 /** Reads at most one chunk for each partition and change of the TTL. */
 export async function restoredTtls(

@@ -1,11 +1,11 @@
 /** AMQP's part of a manifest. */
 
-import type { WithAuthorship } from "../../../../base/access/authors.js";
-import type { Manifest, TopicBackup } from "../../../../tools/backup/manifest.js";
-import type { NamedRoute } from "../../../../tools/state-kinds/authored-routes.js";
-import { isHashing } from "../../model/exchange-rules.js";
-import { type Packed, unpack } from "../../model/packed.js";
-import { belongsToClient } from "../../model/queue-rules.js";
+import type { WithAuthorship } from "../../../../base/access/authors.ts";
+import type { Manifest, TopicBackup } from "../../../../tools/backup/manifest.ts";
+import type { NamedRoute } from "../../../../tools/state-kinds/authored-routes.ts";
+import { isHashing } from "../../model/exchange-rules.ts";
+import { type Packed, unpack } from "../../model/packed.ts";
+import { belongsToClient } from "../../model/queue-rules.ts";
 import type {
   AmqpQueueSpec,
   BindingSpec,
@@ -14,8 +14,8 @@ import type {
   PolicySpec,
   QueueType,
   VhostDetails,
-} from "../../model/topology.js";
-import { amqpRoutes } from "../authored-routes.js";
+} from "../../model/topology.ts";
+import { amqpRoutes } from "../authored-routes.ts";
 
 export interface AmqpQueueBackup extends Packed<Omit<AmqpQueueSpec, "exclusive" | "autoDelete">>, WithAuthorship {
   readonly autoDelete?: true;

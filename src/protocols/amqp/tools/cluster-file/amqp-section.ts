@@ -1,11 +1,11 @@
 /** The virtual hosts, policies, exchanges, queues and bindings of AMQP. */
 
-import { onQueue } from "../../../../base/access/scoped-rule-names.js";
-import { features } from "../../../../base/feature-level.js";
-import { ifGiven } from "../../../../base/if-given.js";
-import { requireFeature } from "../../../../base/refusals.js";
-import { finish } from "../../../../base/scheduler/sliced.js";
-import { inlineYaml } from "../../../../tools/cluster-file/format/inline-yaml.js";
+import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
+import { features } from "../../../../base/feature-level.ts";
+import { ifGiven } from "../../../../base/if-given.ts";
+import { requireFeature } from "../../../../base/refusals.ts";
+import { finish } from "../../../../base/scheduler/sliced.ts";
+import { inlineYaml } from "../../../../tools/cluster-file/format/inline-yaml.ts";
 import {
   anyJson,
   choice,
@@ -16,25 +16,25 @@ import {
   table,
   text,
   type ValueOf,
-} from "../../../../tools/cluster-file/format/shapes.js";
-import { queueGroups } from "../../../../tools/cluster-file/sections/queue-groups.js";
+} from "../../../../tools/cluster-file/format/shapes.ts";
+import { queueGroups } from "../../../../tools/cluster-file/sections/queue-groups.ts";
 import {
   type Cluster,
   type Comparison,
   may,
   refuseSetting,
   type Section,
-} from "../../../../tools/cluster-file/sections/section.js";
-import { topicLabel, topics } from "../../../../tools/cluster-file/sections/topics.js";
-import { amqpLimits } from "../../model/amqp-limits.js";
-import { onExchange, onVhost } from "../../model/amqp-permissions.js";
-import { lastingObjects } from "../../model/definitions-json.js";
-import { type AmqpQueuePlace, bindingName, isBuiltIn } from "../../model/descriptions.js";
-import { checkBinding, checkExchangeLevel, checkExchangeSpec } from "../../model/exchange-rules.js";
-import type { FieldTable } from "../../model/field-table.js";
-import { checkPolicyDefinition } from "../../model/policy-definition.js";
-import { adoptedTopicOf, belongsToClient, checkQueueSpec, queueRulesOf } from "../../model/queue-rules.js";
-import { jsonOfTable, tableOfJson } from "../../model/table-json.js";
+} from "../../../../tools/cluster-file/sections/section.ts";
+import { topicLabel, topics } from "../../../../tools/cluster-file/sections/topics.ts";
+import { amqpLimits } from "../../model/amqp-limits.ts";
+import { onExchange, onVhost } from "../../model/amqp-permissions.ts";
+import { lastingObjects } from "../../model/definitions-json.ts";
+import { type AmqpQueuePlace, bindingName, isBuiltIn } from "../../model/descriptions.ts";
+import { checkBinding, checkExchangeLevel, checkExchangeSpec } from "../../model/exchange-rules.ts";
+import type { FieldTable } from "../../model/field-table.ts";
+import { checkPolicyDefinition } from "../../model/policy-definition.ts";
+import { adoptedTopicOf, belongsToClient, checkQueueSpec, queueRulesOf } from "../../model/queue-rules.ts";
+import { jsonOfTable, tableOfJson } from "../../model/table-json.ts";
 import {
   type AmqpName,
   type BindingSpec,
@@ -42,12 +42,12 @@ import {
   type ExchangeSpec,
   type PolicySpec,
   QUEUE_TYPES,
-} from "../../model/topology.js";
-import { changedDetails, checkDetails, detailsIn, hasDetails, NO_DETAILS } from "../../model/vhost-details.js";
-import { checkPolicyPattern, revised } from "../../state/policy-table.js";
-import { topicNamesFor } from "../../state/queue-topic.js";
-import { amqpObjects } from "./amqp-objects.js";
-import { hasLimits, policyLosses } from "./policy-losses.js";
+} from "../../model/topology.ts";
+import { changedDetails, checkDetails, detailsIn, hasDetails, NO_DETAILS } from "../../model/vhost-details.ts";
+import { checkPolicyPattern, revised } from "../../state/policy-table.ts";
+import { topicNamesFor } from "../../state/queue-topic.ts";
+import { amqpObjects } from "./amqp-objects.ts";
+import { hasLimits, policyLosses } from "./policy-losses.ts";
 
 type Named = { readonly vhost?: string; readonly name: string };
 

@@ -1,12 +1,12 @@
-import { ruleNameOfVhost } from "../../../../base/access/scoped-rule-names.js";
-import { plural } from "../../../../base/text/format.js";
-import { inlineYaml } from "../../../../tools/cluster-file/format/inline-yaml.js";
-import { type Cluster, may } from "../../../../tools/cluster-file/sections/section.js";
-import type { FieldTable } from "../../model/field-table.js";
-import { queueRulesOf } from "../../model/queue-rules.js";
-import type { AmqpName, QueueRules } from "../../model/topology.js";
-import { PolicyTable, revised } from "../../state/policy-table.js";
-import { amqpObjects } from "./amqp-objects.js";
+import { ruleNameOfVhost } from "../../../../base/access/scoped-rule-names.ts";
+import { plural } from "../../../../base/text/format.ts";
+import { inlineYaml } from "../../../../tools/cluster-file/format/inline-yaml.ts";
+import { type Cluster, may } from "../../../../tools/cluster-file/sections/section.ts";
+import type { FieldTable } from "../../model/field-table.ts";
+import { queueRulesOf } from "../../model/queue-rules.ts";
+import type { AmqpName, QueueRules } from "../../model/topology.ts";
+import { PolicyTable, revised } from "../../state/policy-table.ts";
+import { amqpObjects } from "./amqp-objects.ts";
 
 const LIMITS = ["messageTtlMs", "expiresMs", "lengthMax", "lengthBytesMax", "deliveryLimit", "ageMsMax"] as const;
 

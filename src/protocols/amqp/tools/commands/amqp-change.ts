@@ -1,17 +1,17 @@
 /** The commands that create and delete the AMQP objects. */
 import type { InferredOptionTypes } from "yargs";
-import { QuireError } from "../../../../base/errors.js";
-import { printable } from "../../../../base/text/fit-text.js";
-import { command } from "../../../../cli/command-line/command.js";
-import { type ConnectionArgs, connectionOptions, withQuire } from "../../../../cli/options/connection.js";
-import { jsonOption, yesOption } from "../../../../cli/options/shared-options.js";
-import { plural, print, printJson, printMessage } from "../../../../cli/output/print.js";
-import { isConfirmed } from "../../../../cli/output/prompt.js";
-import type { AmqpAdmin, Quire } from "../../../../client/index.js";
-import { POLICY_KEYS } from "../../model/policy-definition.js";
-import { EXCHANGE_TYPES, QUEUE_TYPES } from "../../model/topology.js";
-import { limitOption, nameArgument, pairsOption, parseLimit, parsePairs, vhostOption } from "./amqp-options.js";
-import { waitingDeadLetters } from "./waiting-dead-letters.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { printable } from "../../../../base/text/fit-text.ts";
+import { command } from "../../../../cli/command-line/command.ts";
+import { type ConnectionArgs, connectionOptions, withQuire } from "../../../../cli/options/connection.ts";
+import { jsonOption, yesOption } from "../../../../cli/options/shared-options.ts";
+import { plural, print, printJson, printMessage } from "../../../../cli/output/print.ts";
+import { isConfirmed } from "../../../../cli/output/prompt.ts";
+import type { AmqpAdmin, Quire } from "../../../../client/index.ts";
+import { POLICY_KEYS } from "../../model/policy-definition.ts";
+import { EXCHANGE_TYPES, QUEUE_TYPES } from "../../model/topology.ts";
+import { limitOption, nameArgument, pairsOption, parseLimit, parsePairs, vhostOption } from "./amqp-options.ts";
+import { waitingDeadLetters } from "./waiting-dead-letters.ts";
 
 const common = { ...jsonOption, ...connectionOptions };
 const flag = (describe: string) => ({ type: "boolean", default: false, describe }) as const;

@@ -1,11 +1,11 @@
-import { command } from "../../../../cli/command-line/command.js";
-import { connectionOptions, withQuire } from "../../../../cli/options/connection.js";
-import { jsonOption } from "../../../../cli/options/shared-options.js";
-import { printJson, printMessage } from "../../../../cli/output/print.js";
-import { suspendedIn } from "../../../../tools/state-kinds/authored-routes.js";
-import { accessOf, findLeftOut } from "../../../../tools/state-kinds/searches.js";
-import { amqpRoutes } from "../authored-routes.js";
-import { anyVhostOption } from "./amqp-options.js";
+import { command } from "../../../../cli/command-line/command.ts";
+import { connectionOptions, withQuire } from "../../../../cli/options/connection.ts";
+import { jsonOption } from "../../../../cli/options/shared-options.ts";
+import { printJson, printMessage } from "../../../../cli/output/print.ts";
+import { suspendedIn } from "../../../../tools/state-kinds/authored-routes.ts";
+import { accessOf, findLeftOut } from "../../../../tools/state-kinds/searches.ts";
+import { amqpRoutes } from "../authored-routes.ts";
+import { anyVhostOption } from "./amqp-options.ts";
 
 export const amqpExportCommand = command({
   usage: "amqp export",

@@ -1,12 +1,12 @@
-import { formatCount } from "../../../../base/text/format.js";
-import { command } from "../../../../cli/command-line/command.js";
-import { ExitCode } from "../../../../cli/command-line/exit-codes.js";
-import { connectionOptions, withQuire } from "../../../../cli/options/connection.js";
-import { dryRunOption, jsonOption, passwordsOnlyOption } from "../../../../cli/options/shared-options.js";
-import { importText } from "../../../../cli/output/import-text.js";
-import { print, printJson, printMessage } from "../../../../cli/output/print.js";
-import { showProgressBar } from "../../../../cli/output/progress-bar.js";
-import { readDefinitions } from "../../model/definitions-file.js";
+import { formatCount } from "../../../../base/text/format.ts";
+import { command } from "../../../../cli/command-line/command.ts";
+import { ExitCode } from "../../../../cli/command-line/exit-codes.ts";
+import { connectionOptions, withQuire } from "../../../../cli/options/connection.ts";
+import { dryRunOption, jsonOption, passwordsOnlyOption } from "../../../../cli/options/shared-options.ts";
+import { importText } from "../../../../cli/output/import-text.ts";
+import { print, printJson, printMessage } from "../../../../cli/output/print.ts";
+import { showProgressBar } from "../../../../cli/output/progress-bar.ts";
+import { readDefinitions } from "../../model/definitions-file.ts";
 
 export const amqpImportCommand = command({
   usage: "amqp import <file>",
@@ -34,7 +34,7 @@ export const amqpImportCommand = command({
     ],
   ],
   async run(args) {
-    const { readDefinitionsFile } = await import("./read-definitions-file.js");
+    const { readDefinitionsFile } = await import("./read-definitions-file.ts");
     // A wrong file is reported without a cluster.
     const file = readDefinitions(await readDefinitionsFile(args.file), args.vhost);
     const dryRun = args["dry-run"];

@@ -1,13 +1,13 @@
 /** The commands that list the AMQP objects. */
-import { formatCount, formatRate } from "../../../../base/text/format.js";
-import { command } from "../../../../cli/command-line/command.js";
-import { showReport, watchOption } from "../../../../cli/live/show-report.js";
-import { connectionOptions } from "../../../../cli/options/connection.js";
-import { jsonOption } from "../../../../cli/options/shared-options.js";
-import { table } from "../../../../cli/output/print.js";
-import type { AmqpKind, AmqpObjects } from "../../../../client/index.js";
-import { exchangeFeatures, exchangeName, pairsText, queueKind } from "../../web/amqp-model.js";
-import { anyVhostOption } from "./amqp-options.js";
+import { formatCount, formatRate } from "../../../../base/text/format.ts";
+import { command } from "../../../../cli/command-line/command.ts";
+import { showReport, watchOption } from "../../../../cli/live/show-report.ts";
+import { connectionOptions } from "../../../../cli/options/connection.ts";
+import { jsonOption } from "../../../../cli/options/shared-options.ts";
+import { table } from "../../../../cli/output/print.ts";
+import type { AmqpKind, AmqpObjects } from "../../../../client/index.ts";
+import { exchangeFeatures, exchangeName, pairsText, queueKind } from "../../web/amqp-model.ts";
+import { anyVhostOption } from "./amqp-options.ts";
 
 type Columns<Kind extends AmqpKind> = Readonly<
   Record<string, (object: AmqpObjects[Kind]) => string | number | undefined>

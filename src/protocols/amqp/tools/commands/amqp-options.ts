@@ -1,7 +1,7 @@
 /** The options that the commands for AMQP share. */
-import { QuireError } from "../../../../base/errors.js";
-import { hasInexactNumber } from "../../../../base/has-inexact-number.js";
-import { printMessage } from "../../../../cli/output/print.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { hasInexactNumber } from "../../../../base/has-inexact-number.ts";
+import { printMessage } from "../../../../cli/output/print.ts";
 
 export const vhostOption = {
   vhost: { type: "string", requiresArg: true, default: "/", describe: "Virtual host" },

@@ -1,16 +1,16 @@
 /** The commands that show and set RabbitMQ's limits of users. */
 
-import { QuireError } from "../../../../base/errors.js";
-import { features } from "../../../../base/feature-level.js";
-import { requireFeature } from "../../../../base/refusals.js";
-import { command } from "../../../../cli/command-line/command.js";
-import { connectionOptions, withQuire } from "../../../../cli/options/connection.js";
-import { jsonOption } from "../../../../cli/options/shared-options.js";
-import { print, printJson, table } from "../../../../cli/output/print.js";
-import type { UserDescription } from "../../../../client/index.js";
-import { limitNotes, limitsOfUser } from "../../model/user-limits.js";
-import { USER_LIMITS } from "../../model/vhost-details.js";
-import { limitOption, nameArgument, parseLimit } from "./amqp-options.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { features } from "../../../../base/feature-level.ts";
+import { requireFeature } from "../../../../base/refusals.ts";
+import { command } from "../../../../cli/command-line/command.ts";
+import { connectionOptions, withQuire } from "../../../../cli/options/connection.ts";
+import { jsonOption } from "../../../../cli/options/shared-options.ts";
+import { print, printJson, table } from "../../../../cli/output/print.ts";
+import type { UserDescription } from "../../../../client/index.ts";
+import { limitNotes, limitsOfUser } from "../../model/user-limits.ts";
+import { USER_LIMITS } from "../../model/vhost-details.ts";
+import { limitOption, nameArgument, parseLimit } from "./amqp-options.ts";
 
 function show(users: readonly UserDescription[], asJson: boolean): void {
   const limited = users

@@ -1,4 +1,4 @@
-import { readJsonFile } from "../../../../cli/options/read-json-file.js";
+import { readJsonFile } from "../../../../cli/options/read-json-file.ts";
 
 /** @throws QuireError INVALID_FIELD */
 export const readDefinitionsFile = (path: string): Promise<unknown> =>

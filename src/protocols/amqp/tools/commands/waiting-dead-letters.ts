@@ -1,5 +1,5 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { AmqpName, Quire } from "../../../../client/index.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { AmqpName, Quire } from "../../../../client/index.ts";
 
 /**
  * Counts the dead letters that their exchange has not taken yet. No list of AMQP shows them. Returns 0 if the user may

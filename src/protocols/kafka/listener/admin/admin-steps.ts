@@ -1,11 +1,11 @@
 /** The steps that all administrative requests share: bounds, permissions and the audit log. */
 
-import type { Operation, Resource } from "../../../../base/access/access.js";
-import { QuireError } from "../../../../base/errors.js";
-import { finish, runSliced, visitEach } from "../../../../base/scheduler/sliced.js";
-import { mapSome } from "../../../../server/routing/map-some.js";
-import type { KafkaCall } from "../server/api.js";
-import { refuse, shown } from "./refusal.js";
+import type { Operation, Resource } from "../../../../base/access/access.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { finish, runSliced, visitEach } from "../../../../base/scheduler/sliced.ts";
+import { mapSome } from "../../../../server/routing/map-some.ts";
+import type { KafkaCall } from "../server/api.ts";
+import { refuse, shown } from "./refusal.ts";
 
 /**
  * The maximum number of topics, partitions, ACLs or users in one request. Each can cost a request to the controller,

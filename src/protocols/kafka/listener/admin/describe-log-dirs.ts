@@ -1,8 +1,8 @@
-import { maySee } from "../../../../base/call-context.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import type { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/generated/describe-log-dirs.js";
-import type { KafkaCall, KafkaEdge } from "../server/api.js";
-import { flatMapAll } from "./admin-steps.js";
+import { maySee } from "../../../../base/call-context.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/generated/describe-log-dirs.ts";
+import type { KafkaCall, KafkaEdge } from "../server/api.ts";
+import { flatMapAll } from "./admin-steps.ts";
 
 /** A broker has one log directory, its data folder. */
 export async function describeLogDirs(

@@ -1,8 +1,8 @@
 /** The decisions in which Kafka's ACLs are finer than the permissions of Quire's own calls. */
-import { implied, type Operation, type Resource } from "../../../../base/access/access.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import type { KafkaCall, KafkaEdge } from "../server/api.js";
-import { need } from "./admin-steps.js";
+import { implied, type Operation, type Resource } from "../../../../base/access/access.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import type { KafkaCall, KafkaEdge } from "../server/api.ts";
+import { need } from "./admin-steps.ts";
 
 export type AclEdge = Pick<KafkaEdge, "routing" | "settings">;
 

@@ -1,8 +1,8 @@
 /** Converts between the nested lists of requests and responses, and flat lists of partitions. */
-import { isInternalTopic } from "../../../../base/topics/coordinator-topic.js";
-import type { ClusterView, PartitionInfo, TopicPartition } from "../../../../core/cluster/view.js";
-import { checkCount, distinct } from "./admin-steps.js";
-import { refuse, shown } from "./refusal.js";
+import { isInternalTopic } from "../../../../base/topics/coordinator-topic.ts";
+import type { ClusterView, PartitionInfo, TopicPartition } from "../../../../core/cluster/view.ts";
+import { checkCount, distinct } from "./admin-steps.ts";
+import { refuse, shown } from "./refusal.ts";
 
 /** Returns each partition once. @throws QuireError as `checkCount` */
 export function namedPartitions(

@@ -1,23 +1,23 @@
-import { AlterClientQuotas } from "../../protocol/generated/alter-client-quotas.js";
-import { AlterPartitionReassignments } from "../../protocol/generated/alter-partition-reassignments.js";
-import { DescribeProducers } from "../../protocol/generated/describe-producers.js";
-import { DescribeQuorum } from "../../protocol/generated/describe-quorum.js";
-import { DescribeTransactions } from "../../protocol/generated/describe-transactions.js";
-import { ElectLeaders } from "../../protocol/generated/elect-leaders.js";
-import { ListConfigResources } from "../../protocol/generated/list-config-resources.js";
-import { ListPartitionReassignments } from "../../protocol/generated/list-partition-reassignments.js";
-import { ListTransactions } from "../../protocol/generated/list-transactions.js";
-import { WriteTxnMarkers } from "../../protocol/generated/write-txn-markers.js";
-import { type KafkaEdge, type ServedApi, serve } from "../server/api.js";
-import { alterQuotas } from "./access/alter-quotas.js";
-import { alterReassignments } from "./cluster/alter-reassignments.js";
-import { describeQuorum } from "./cluster/describe-quorum.js";
-import { electLeaders } from "./cluster/elect-leaders.js";
-import { listReassignments } from "./cluster/list-reassignments.js";
-import { listConfigResources } from "./configs/list-config-resources.js";
-import { abortTransactions } from "./producers/abort-transactions.js";
-import { describeProducers } from "./producers/describe-producers.js";
-import { describeTransactions, listTransactions } from "./producers/transaction-states.js";
+import { AlterClientQuotas } from "../../protocol/generated/alter-client-quotas.ts";
+import { AlterPartitionReassignments } from "../../protocol/generated/alter-partition-reassignments.ts";
+import { DescribeProducers } from "../../protocol/generated/describe-producers.ts";
+import { DescribeQuorum } from "../../protocol/generated/describe-quorum.ts";
+import { DescribeTransactions } from "../../protocol/generated/describe-transactions.ts";
+import { ElectLeaders } from "../../protocol/generated/elect-leaders.ts";
+import { ListConfigResources } from "../../protocol/generated/list-config-resources.ts";
+import { ListPartitionReassignments } from "../../protocol/generated/list-partition-reassignments.ts";
+import { ListTransactions } from "../../protocol/generated/list-transactions.ts";
+import { WriteTxnMarkers } from "../../protocol/generated/write-txn-markers.ts";
+import { type KafkaEdge, type ServedApi, serve } from "../server/api.ts";
+import { alterQuotas } from "./access/alter-quotas.ts";
+import { alterReassignments } from "./cluster/alter-reassignments.ts";
+import { describeQuorum } from "./cluster/describe-quorum.ts";
+import { electLeaders } from "./cluster/elect-leaders.ts";
+import { listReassignments } from "./cluster/list-reassignments.ts";
+import { listConfigResources } from "./configs/list-config-resources.ts";
+import { abortTransactions } from "./producers/abort-transactions.ts";
+import { describeProducers } from "./producers/describe-producers.ts";
+import { describeTransactions, listTransactions } from "./producers/transaction-states.ts";
 
 /** The requests with which operators and their tools inspect and steer a running cluster. */
 export const operatorApis = (edge: KafkaEdge): ServedApi[] => [

@@ -1,8 +1,8 @@
 /** The errors of administrative requests, and their form in a response. */
-import type { Resource } from "../../../../base/access/access.js";
-import { QuireError, type Reason } from "../../../../base/errors.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import { toErrorCode } from "../server/to-error-code.js";
+import type { Resource } from "../../../../base/access/access.ts";
+import { QuireError, type Reason } from "../../../../base/errors.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { toErrorCode } from "../server/to-error-code.ts";
 
 type CodeName = keyof typeof ErrorCode;
 

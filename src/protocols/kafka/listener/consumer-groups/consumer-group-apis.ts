@@ -1,14 +1,14 @@
 /** The requests of Kafka's consumer protocol (KIP-848). `state/groups/consumer/README.md` explains the protocol. */
-import { QuireError } from "../../../../base/errors.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import { ConsumerGroupDescribe, type DescribedGroup } from "../../protocol/generated/consumer-group-describe.js";
-import { ConsumerGroupHeartbeat } from "../../protocol/generated/consumer-group-heartbeat.js";
-import { type KafkaEdge, type ServedApi, serve } from "../server/api.js";
-import { authorizedOperations } from "../server/authorized-operations.js";
-import { toErrorCode } from "../server/to-error-code.js";
-import { describeGroup } from "./describe-api.js";
-import { answerHeartbeat } from "./heartbeat-api.js";
-import { TopicPatterns } from "./topic-patterns.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { ConsumerGroupDescribe, type DescribedGroup } from "../../protocol/generated/consumer-group-describe.ts";
+import { ConsumerGroupHeartbeat } from "../../protocol/generated/consumer-group-heartbeat.ts";
+import { type KafkaEdge, type ServedApi, serve } from "../server/api.ts";
+import { authorizedOperations } from "../server/authorized-operations.ts";
+import { toErrorCode } from "../server/to-error-code.ts";
+import { describeGroup } from "./describe-api.ts";
+import { answerHeartbeat } from "./heartbeat-api.ts";
+import { TopicPatterns } from "./topic-patterns.ts";
 
 export function consumerGroupApis(edge: KafkaEdge): ServedApi[] {
   const { routing } = edge;

@@ -1,18 +1,18 @@
 /** Answers ConsumerGroupDescribe. */
-import { maySee } from "../../../../base/call-context.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
+import { maySee } from "../../../../base/call-context.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
 import type {
   Assignment,
   DescribedGroup,
   Member as DescribedMember,
-} from "../../protocol/generated/consumer-group-describe.js";
-import type { ConsumerGroup, Member } from "../../state/groups/consumer/consumer-group.js";
-import { ConsumerMembership } from "../../state/groups/consumer/consumer-membership.js";
-import type { PartitionSet } from "../../state/groups/consumer/partition-set.js";
-import { union } from "../../state/groups/consumer/partition-set.js";
-import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
-import type { KafkaCall } from "../server/api.js";
+} from "../../protocol/generated/consumer-group-describe.ts";
+import type { ConsumerGroup, Member } from "../../state/groups/consumer/consumer-group.ts";
+import { ConsumerMembership } from "../../state/groups/consumer/consumer-membership.ts";
+import type { PartitionSet } from "../../state/groups/consumer/partition-set.ts";
+import { union } from "../../state/groups/consumer/partition-set.ts";
+import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.ts";
+import type { KafkaCall } from "../server/api.ts";
 
 /** `MemberType` of the members of this protocol. */
 const CONSUMER = 1;

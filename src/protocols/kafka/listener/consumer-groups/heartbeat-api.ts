@@ -1,24 +1,24 @@
 /** Answers ConsumerGroupHeartbeat. */
 
-import { hostOf } from "../../../../base/address.js";
-import { maySee } from "../../../../base/call-context.js";
-import { kafkaGroupSubscription } from "../../../../base/connections/subscription-log.js";
-import { kafkaGroupLimits, limits } from "../../../../base/limits.js";
-import type { Sliced } from "../../../../base/scheduler/sliced.js";
-import { isCompanion } from "../../../../base/topics/companion-topic.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
+import { hostOf } from "../../../../base/address.ts";
+import { maySee } from "../../../../base/call-context.ts";
+import { kafkaGroupSubscription } from "../../../../base/connections/subscription-log.ts";
+import { kafkaGroupLimits, limits } from "../../../../base/limits.ts";
+import type { Sliced } from "../../../../base/scheduler/sliced.ts";
+import { isCompanion } from "../../../../base/topics/companion-topic.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
 import type {
   ConsumerGroupHeartbeatRequest as Request,
   ConsumerGroupHeartbeatResponse as Response,
-} from "../../protocol/generated/consumer-group-heartbeat.js";
-import { ASSIGNORS, AWAY, JOIN, type Profile } from "../../state/groups/consumer/consumer-group.js";
-import { ConsumerMembership } from "../../state/groups/consumer/consumer-membership.js";
-import { partitionSet } from "../../state/groups/consumer/partition-set.js";
-import type { Refusal } from "../../state/groups/kafka-groups-port.js";
-import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
-import type { KafkaCall } from "../server/api.js";
-import { checkPattern, type TopicPatterns } from "./topic-patterns.js";
+} from "../../protocol/generated/consumer-group-heartbeat.ts";
+import { ASSIGNORS, AWAY, JOIN, type Profile } from "../../state/groups/consumer/consumer-group.ts";
+import { ConsumerMembership } from "../../state/groups/consumer/consumer-membership.ts";
+import { partitionSet } from "../../state/groups/consumer/partition-set.ts";
+import type { Refusal } from "../../state/groups/kafka-groups-port.ts";
+import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.ts";
+import type { KafkaCall } from "../server/api.ts";
+import { checkPattern, type TopicPatterns } from "./topic-patterns.ts";
 
 const TOPICS_MAX = 10_000;
 /** A group with more partitions would exceed `kafkaGroupLimits.memberBytesPerGroup`. */

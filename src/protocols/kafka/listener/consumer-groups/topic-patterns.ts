@@ -1,6 +1,6 @@
 import { RE2JS, RE2JSException } from "re2js";
-import type { Sliced } from "../../../../base/scheduler/sliced.js";
-import type { TopicInfo } from "../../../../core/cluster/view.js";
+import type { Sliced } from "../../../../base/scheduler/sliced.ts";
+import type { TopicInfo } from "../../../../core/cluster/view.ts";
 
 const LENGTH_MAX = 2_048;
 /** Matching takes at most one step for each instruction and each character of a name. */

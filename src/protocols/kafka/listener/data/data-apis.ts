@@ -1,11 +1,11 @@
-import { Fetch } from "../../protocol/fetch.js";
-import { ListOffsets } from "../../protocol/generated/list-offsets.js";
-import { OffsetForLeaderEpoch } from "../../protocol/generated/offset-for-leader-epoch.js";
-import { Produce } from "../../protocol/produce.js";
-import { type KafkaEdge, type ServedApi, serve } from "../server/api.js";
-import { FetchHandler } from "./fetch-handler.js";
-import { listOffsets, offsetForLeaderEpoch } from "./offset-lookups.js";
-import { ProduceHandler } from "./produce-handler.js";
+import { Fetch } from "../../protocol/fetch.ts";
+import { ListOffsets } from "../../protocol/generated/list-offsets.ts";
+import { OffsetForLeaderEpoch } from "../../protocol/generated/offset-for-leader-epoch.ts";
+import { Produce } from "../../protocol/produce.ts";
+import { type KafkaEdge, type ServedApi, serve } from "../server/api.ts";
+import { FetchHandler } from "./fetch-handler.ts";
+import { listOffsets, offsetForLeaderEpoch } from "./offset-lookups.ts";
+import { ProduceHandler } from "./produce-handler.ts";
 
 export function dataApis(edge: KafkaEdge): ServedApi[] {
   const producing = new ProduceHandler(edge);

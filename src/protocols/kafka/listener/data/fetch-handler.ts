@@ -1,17 +1,17 @@
-import { topicSubscription } from "../../../../base/connections/subscription-log.js";
-import { QuireError } from "../../../../base/errors.js";
-import { offset } from "../../../../base/ids.js";
-import { MIB } from "../../../../base/limits.js";
-import { BodyFormat, type Frame } from "../../../../base/records/frame.js";
-import { frameBytes } from "../../../../base/records/frame-codec.js";
-import { usesAppendTime } from "../../../../base/topics/topic-settings.js";
-import type { FetchedPartition, MultiFetcher } from "../../../../core/broker/data-plane-port.js";
-import { decodeJobIndex } from "../../../../core/broker/formats/job-index.js";
-import { jobIndexOf } from "../../../../core/broker/formats/merged-index.js";
-import { untilOwnUnparked } from "../../../../core/cluster/until-unparked.js";
-import type { TopicInfo } from "../../../../core/cluster/view.js";
-import { limitFailureLog, type ReportFailure } from "../../../../wire/tls/failure-log.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
+import { topicSubscription } from "../../../../base/connections/subscription-log.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { offset } from "../../../../base/ids.ts";
+import { MIB } from "../../../../base/limits.ts";
+import { BodyFormat, type Frame } from "../../../../base/records/frame.ts";
+import { frameBytes } from "../../../../base/records/frame-codec.ts";
+import { usesAppendTime } from "../../../../base/topics/topic-settings.ts";
+import type { FetchedPartition, MultiFetcher } from "../../../../core/broker/data-plane-port.ts";
+import { decodeJobIndex } from "../../../../core/broker/formats/job-index.ts";
+import { jobIndexOf } from "../../../../core/broker/formats/merged-index.ts";
+import { untilOwnUnparked } from "../../../../core/cluster/until-unparked.ts";
+import type { TopicInfo } from "../../../../core/cluster/view.ts";
+import { limitFailureLog, type ReportFailure } from "../../../../wire/tls/failure-log.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
 import {
   FETCH_BATCHES_FROM,
   FETCH_BY_ID_FROM,
@@ -19,16 +19,16 @@ import {
   type FetchResponse,
   type PartitionData,
   READ_COMMITTED,
-} from "../../protocol/fetch.js";
-import { OldConsumer } from "../message-sets/old-consumer.js";
-import { ToMessageSets } from "../message-sets/to-message-sets.js";
-import { gapMarker } from "../records/gap-marker.js";
-import { KafkaBatches, SLICE_BYTES } from "../records/kafka-batches.js";
-import type { KafkaCall, KafkaEdge } from "../server/api.js";
-import { type GrownTarget, HeldFetches } from "./held-fetches.js";
-import { readErrorCode } from "./read-error-code.js";
-import { Referrals, returnsToLeader } from "./referrals.js";
-import { topicRefusal } from "./topic-refusal.js";
+} from "../../protocol/fetch.ts";
+import { OldConsumer } from "../message-sets/old-consumer.ts";
+import { ToMessageSets } from "../message-sets/to-message-sets.ts";
+import { gapMarker } from "../records/gap-marker.ts";
+import { KafkaBatches, SLICE_BYTES } from "../records/kafka-batches.ts";
+import type { KafkaCall, KafkaEdge } from "../server/api.ts";
+import { type GrownTarget, HeldFetches } from "./held-fetches.ts";
+import { readErrorCode } from "./read-error-code.ts";
+import { Referrals, returnsToLeader } from "./referrals.ts";
+import { topicRefusal } from "./topic-refusal.ts";
 
 /** Clients ask for 50 MiB. A response stays in memory until its client has read it, and larger ones are not faster. */
 const RESPONSE_BYTES_MAX = 8 * MIB;

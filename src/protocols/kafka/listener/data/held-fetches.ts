@@ -6,19 +6,19 @@
  * and would stall the tools that read one partition or a range of offsets.
  */
 
-import { hostOf } from "../../../../base/address.js";
-import { groupBy } from "../../../../base/algorithms/group-by.js";
-import { QuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { ancestorsOf } from "../../../../base/topics/growth.js";
-import type { FetchedPartition, FetchTarget } from "../../../../core/broker/data-plane-port.js";
-import type { TopicInfo } from "../../../../core/cluster/view.js";
-import type { KafkaRouting } from "../../service/kafka-routing.js";
-import type { Claim } from "../../state/groups/child-waits.js";
-import { type Client, shortClientId, UNKNOWN_MS_MAX } from "../../state/groups/fetch-progress.js";
-import { partitionKey } from "../../state/groups/inspect-group.js";
-import type { KafkaCall } from "../server/api.js";
+import { hostOf } from "../../../../base/address.ts";
+import { groupBy } from "../../../../base/algorithms/group-by.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { ancestorsOf } from "../../../../base/topics/growth.ts";
+import type { FetchedPartition, FetchTarget } from "../../../../core/broker/data-plane-port.ts";
+import type { TopicInfo } from "../../../../core/cluster/view.ts";
+import type { KafkaRouting } from "../../service/kafka-routing.ts";
+import type { Claim } from "../../state/groups/child-waits.ts";
+import { type Client, shortClientId, UNKNOWN_MS_MAX } from "../../state/groups/fetch-progress.ts";
+import { partitionKey } from "../../state/groups/inspect-group.ts";
+import type { KafkaCall } from "../server/api.ts";
 
 export interface GrownTarget extends FetchTarget {
   /** The topic, if it has grown. */

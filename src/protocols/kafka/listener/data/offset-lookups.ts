@@ -1,21 +1,21 @@
-import { QuireError } from "../../../../base/errors.js";
-import { offset } from "../../../../base/ids.js";
-import { limits, MIB } from "../../../../base/limits.js";
-import { untilOwnUnparked } from "../../../../core/cluster/until-unparked.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import { mapSome } from "../../../../server/routing/map-some.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import { READ_COMMITTED } from "../../protocol/fetch.js";
-import type { ListOffsetsRequest, ListOffsetsResponse } from "../../protocol/generated/list-offsets.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { offset } from "../../../../base/ids.ts";
+import { limits, MIB } from "../../../../base/limits.ts";
+import { untilOwnUnparked } from "../../../../core/cluster/until-unparked.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import { mapSome } from "../../../../server/routing/map-some.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { READ_COMMITTED } from "../../protocol/fetch.ts";
+import type { ListOffsetsRequest, ListOffsetsResponse } from "../../protocol/generated/list-offsets.ts";
 import type {
   OffsetForLeaderEpochRequest,
   OffsetForLeaderEpochResponse,
-} from "../../protocol/generated/offset-for-leader-epoch.js";
-import { findTimestamp, type TimedOffset } from "../records/find-timestamp.js";
-import type { KafkaCall } from "../server/api.js";
-import { readErrorCode } from "./read-error-code.js";
-import { topicRefusal } from "./topic-refusal.js";
+} from "../../protocol/generated/offset-for-leader-epoch.ts";
+import { findTimestamp, type TimedOffset } from "../records/find-timestamp.ts";
+import type { KafkaCall } from "../server/api.ts";
+import { readErrorCode } from "./read-error-code.ts";
+import { topicRefusal } from "./topic-refusal.ts";
 
 const LATEST = -1;
 const EARLIEST = -2;

@@ -1,6 +1,6 @@
-import type { QuireError } from "../../../../base/errors.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import { toErrorCode } from "../server/to-error-code.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { toErrorCode } from "../server/to-error-code.ts";
 
 /** Returns the code for a batch that was refused, or has failed. */
 export function produceErrorCode(error: QuireError): number {

@@ -1,5 +1,5 @@
-import { ErrorCode } from "../../protocol/error-codes.js";
-import { toErrorCode } from "../server/to-error-code.js";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { toErrorCode } from "../server/to-error-code.ts";
 
 /** Java's consumer fails on the codes for a missing quorum or a timeout, because it expects them only of writes. */
 export function readErrorCode(error: unknown): number {

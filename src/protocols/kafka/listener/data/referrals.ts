@@ -1,7 +1,7 @@
-import { FollowerPause } from "../../../../base/follower-pause.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { DataPlane, FetchTarget } from "../../../../core/broker/data-plane-port.js";
-import type { KafkaCall, KafkaEdge } from "../server/api.js";
+import { FollowerPause } from "../../../../base/follower-pause.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { DataPlane, FetchTarget } from "../../../../core/broker/data-plane-port.ts";
+import type { KafkaCall, KafkaEdge } from "../server/api.ts";
 
 /** A connection that has met more partitions forgets them all, which costs each consumer one more referral. */
 const PARTITIONS_MAX = 100_000;

@@ -1,8 +1,8 @@
-import type { Operation } from "../../../../base/access/access.js";
-import { limits } from "../../../../base/limits.js";
-import { isInternalTopic } from "../../../../base/topics/coordinator-topic.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import type { KafkaCall } from "../server/api.js";
+import type { Operation } from "../../../../base/access/access.ts";
+import { limits } from "../../../../base/limits.ts";
+import { isInternalTopic } from "../../../../base/topics/coordinator-topic.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { KafkaCall } from "../server/api.ts";
 
 /**
  * Returns the error code for all partitions of a topic, or NONE. Returns a promise only if the known rules refuse the

@@ -1,20 +1,20 @@
 /** OffsetCommit, TxnOffsetCommit and OffsetDelete. */
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { kafkaGroupLimits } from "../../../../base/limits.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { kafkaGroupLimits } from "../../../../base/limits.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
 import type {
   OffsetCommitRequest,
   OffsetCommitRequestPartition,
   OffsetCommitResponse,
-} from "../../protocol/generated/offset-commit.js";
-import type { OffsetDeleteRequest, OffsetDeleteResponse } from "../../protocol/generated/offset-delete.js";
-import type { TxnOffsetCommitRequest, TxnOffsetCommitResponse } from "../../protocol/generated/txn-offset-commit.js";
-import { holdInTransaction } from "../../state/groups/hold-in-transaction.js";
-import type { Committer, OffsetToCommit, Refusal } from "../../state/groups/kafka-groups-port.js";
-import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
-import type { KafkaCall } from "../server/api.js";
-import { lookUpPartitions } from "../transactions/look-up-partitions.js";
-import type { GroupEdge } from "./group-edge.js";
+} from "../../protocol/generated/offset-commit.ts";
+import type { OffsetDeleteRequest, OffsetDeleteResponse } from "../../protocol/generated/offset-delete.ts";
+import type { TxnOffsetCommitRequest, TxnOffsetCommitResponse } from "../../protocol/generated/txn-offset-commit.ts";
+import { holdInTransaction } from "../../state/groups/hold-in-transaction.ts";
+import type { Committer, OffsetToCommit, Refusal } from "../../state/groups/kafka-groups-port.ts";
+import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.ts";
+import type { KafkaCall } from "../server/api.ts";
+import { lookUpPartitions } from "../transactions/look-up-partitions.ts";
+import type { GroupEdge } from "./group-edge.ts";
 
 /** The time that version 1 states is ignored: an offset expires by the broker's clock. */
 type Commit = Omit<OffsetCommitRequestPartition, "commitTimestamp">;

@@ -1,21 +1,21 @@
 /** JoinGroup, SyncGroup, Heartbeat and LeaveGroup. */
 
-import { hostOf } from "../../../../base/address.js";
-import { kafkaGroupSubscription } from "../../../../base/connections/subscription-log.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import type { HeartbeatRequest, HeartbeatResponse } from "../../protocol/generated/heartbeat.js";
-import type { JoinGroupRequest, JoinGroupResponse } from "../../protocol/generated/join-group.js";
-import type { LeaveGroupRequest, LeaveGroupResponse } from "../../protocol/generated/leave-group.js";
-import type { SyncGroupRequest, SyncGroupResponse } from "../../protocol/generated/sync-group.js";
-import { checkJoinRequest } from "../../state/groups/classic/check-join.js";
-import { ClassicMembership } from "../../state/groups/classic/classic-membership.js";
-import type { JoinAnswer, JoinRequest, MemberName } from "../../state/groups/classic/classic-port.js";
-import { ConsumerMembership } from "../../state/groups/consumer/consumer-membership.js";
-import { checkGroupId } from "../../state/groups/group-refusals.js";
-import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.js";
-import type { Refusal } from "../../state/groups/kafka-groups-port.js";
-import type { KafkaCall } from "../server/api.js";
-import type { GroupEdge } from "./group-edge.js";
+import { hostOf } from "../../../../base/address.ts";
+import { kafkaGroupSubscription } from "../../../../base/connections/subscription-log.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { HeartbeatRequest, HeartbeatResponse } from "../../protocol/generated/heartbeat.ts";
+import type { JoinGroupRequest, JoinGroupResponse } from "../../protocol/generated/join-group.ts";
+import type { LeaveGroupRequest, LeaveGroupResponse } from "../../protocol/generated/leave-group.ts";
+import type { SyncGroupRequest, SyncGroupResponse } from "../../protocol/generated/sync-group.ts";
+import { checkJoinRequest } from "../../state/groups/classic/check-join.ts";
+import { ClassicMembership } from "../../state/groups/classic/classic-membership.ts";
+import type { JoinAnswer, JoinRequest, MemberName } from "../../state/groups/classic/classic-port.ts";
+import { ConsumerMembership } from "../../state/groups/consumer/consumer-membership.ts";
+import { checkGroupId } from "../../state/groups/group-refusals.ts";
+import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.ts";
+import type { Refusal } from "../../state/groups/kafka-groups-port.ts";
+import type { KafkaCall } from "../server/api.ts";
+import type { GroupEdge } from "./group-edge.ts";
 
 /** The first versions of JoinGroup and LeaveGroup with a feature. */
 const FROM = { memberIdRequired: 4, nullProtocol: 7, skipAssignment: 9, severalLeave: 3 } as const;

@@ -1,17 +1,17 @@
-import type { QuireError } from "../../../../base/errors.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import { awaitView } from "../../../../server/routing/await-view.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import { awaitView } from "../../../../server/routing/await-view.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
 import type {
   Coordinator,
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from "../../protocol/generated/find-coordinator.js";
-import { checkGroupId } from "../../state/groups/group-refusals.js";
-import { kafkaCoordinatorOf } from "../../state/groups/kafka-groups-port.js";
-import type { KafkaCall, KafkaEdge } from "../server/api.js";
-import { toErrorCode } from "../server/to-error-code.js";
-import { transactionCoordinatorOf } from "../transactions/transaction-coordinator.js";
+} from "../../protocol/generated/find-coordinator.ts";
+import { checkGroupId } from "../../state/groups/group-refusals.ts";
+import { kafkaCoordinatorOf } from "../../state/groups/kafka-groups-port.ts";
+import type { KafkaCall, KafkaEdge } from "../server/api.ts";
+import { toErrorCode } from "../server/to-error-code.ts";
+import { transactionCoordinatorOf } from "../transactions/transaction-coordinator.ts";
 
 const KeyType = { group: 0, transaction: 1 } as const;
 const SEVERAL_KEYS_FROM = 4;

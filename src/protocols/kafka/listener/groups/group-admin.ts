@@ -1,24 +1,24 @@
 /** DescribeGroups, ListGroups and DeleteGroups. */
 
-import { maySee } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
-import { mapSome } from "../../../../server/routing/map-some.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import type { DeleteGroupsRequest, DeleteGroupsResponse } from "../../protocol/generated/delete-groups.js";
+import { maySee } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { filterInTurns } from "../../../../base/scheduler/long-lists.ts";
+import { mapSome } from "../../../../server/routing/map-some.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { DeleteGroupsRequest, DeleteGroupsResponse } from "../../protocol/generated/delete-groups.ts";
 import type {
   DescribedGroup,
   DescribeGroupsRequest,
   DescribeGroupsResponse,
-} from "../../protocol/generated/describe-groups.js";
-import type { ListGroupsRequest, ListGroupsResponse } from "../../protocol/generated/list-groups.js";
-import { ClassicMembership } from "../../state/groups/classic/classic-membership.js";
-import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.js";
-import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
-import type { KafkaCall } from "../server/api.js";
-import { authorizedOperations } from "../server/authorized-operations.js";
-import { deleteShareGroup, isShareGroup } from "../share-groups/share-admin.js";
-import type { GroupEdge } from "./group-edge.js";
+} from "../../protocol/generated/describe-groups.ts";
+import type { ListGroupsRequest, ListGroupsResponse } from "../../protocol/generated/list-groups.ts";
+import { ClassicMembership } from "../../state/groups/classic/classic-membership.ts";
+import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.ts";
+import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.ts";
+import type { KafkaCall } from "../server/api.ts";
+import { authorizedOperations } from "../server/authorized-operations.ts";
+import { deleteShareGroup, isShareGroup } from "../share-groups/share-admin.ts";
+import type { GroupEdge } from "./group-edge.ts";
 
 const GROUPS_AT_A_TIME = 256;
 const LOADING: ListGroupsResponse = { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS };

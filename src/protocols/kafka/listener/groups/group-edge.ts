@@ -1,12 +1,12 @@
-import { QuireError } from "../../../../base/errors.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import type { KafkaRouting } from "../../service/kafka-routing.js";
-import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.js";
-import type { Refusal } from "../../state/groups/kafka-groups-port.js";
-import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
-import type { KafkaCall, KafkaEdge } from "../server/api.js";
-import { toErrorCode } from "../server/to-error-code.js";
-import { NativeGroups } from "./native-groups.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { KafkaRouting } from "../../service/kafka-routing.ts";
+import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.ts";
+import type { Refusal } from "../../state/groups/kafka-groups-port.ts";
+import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.ts";
+import type { KafkaCall, KafkaEdge } from "../server/api.ts";
+import { toErrorCode } from "../server/to-error-code.ts";
+import { NativeGroups } from "./native-groups.ts";
 
 /** The minimum time between two log lines about the same kind of refusal. */
 const LOG_PAUSE_MS = 10_000;

@@ -1,26 +1,26 @@
-import { groupBy } from "../../../../base/algorithms/group-by.js";
-import { type CallContext, countdown, maySee } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
-import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
-import { shownLeader } from "../../../../core/cluster/shown-leader.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import { awaitView } from "../../../../server/routing/await-view.js";
-import { firstPlace, partitionsOf } from "../../../../server/routing/describe-group.js";
-import { committedOffsets } from "../../../../server/routing/group-offsets.js";
-import { askPartitions } from "../../../../server/routing/queues/ask-partitions.js";
-import { forPartitions, reportQueues } from "../../../../server/routing/queues/queue-groups.js";
-import type { DescribedGroup } from "../../protocol/generated/describe-groups.js";
-import { NATIVE_OFFSET_METADATA } from "../../protocol/native-offset-metadata.js";
-import type { KafkaRouting } from "../../service/kafka-routing.js";
+import { groupBy } from "../../../../base/algorithms/group-by.ts";
+import { type CallContext, countdown, maySee } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { filterInTurns } from "../../../../base/scheduler/long-lists.ts";
+import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
+import { shownLeader } from "../../../../core/cluster/shown-leader.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import { awaitView } from "../../../../server/routing/await-view.ts";
+import { firstPlace, partitionsOf } from "../../../../server/routing/describe-group.ts";
+import { committedOffsets } from "../../../../server/routing/group-offsets.ts";
+import { askPartitions } from "../../../../server/routing/queues/ask-partitions.ts";
+import { forPartitions, reportQueues } from "../../../../server/routing/queues/queue-groups.ts";
+import type { DescribedGroup } from "../../protocol/generated/describe-groups.ts";
+import { NATIVE_OFFSET_METADATA } from "../../protocol/native-offset-metadata.ts";
+import type { KafkaRouting } from "../../service/kafka-routing.ts";
 import {
   type KafkaGroupOffset,
   type KafkaGroupSummary,
   kafkaCoordinatorOf,
-} from "../../state/groups/kafka-groups-port.js";
-import { ShareMembers } from "../share-groups/share-members.js";
-import { describeConsumers, describeWorkers } from "./native-members.js";
+} from "../../state/groups/kafka-groups-port.ts";
+import { ShareMembers } from "../share-groups/share-members.ts";
+import { describeConsumers, describeWorkers } from "./native-members.ts";
 
 /** The longest wait for other brokers. One partition without a leader must not make a lag exporter time out. */
 const WAIT_MS_MAX = 5_000;

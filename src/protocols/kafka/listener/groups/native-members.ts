@@ -1,15 +1,15 @@
 /** Describes the members of Quire's own groups like Kafka consumers. */
-import { hostOf } from "../../../../base/address.js";
-import { groupBy } from "../../../../base/algorithms/group-by.js";
-import { type CallContext, maySee } from "../../../../base/call-context.js";
-import type { GroupInfo } from "../../../../core/cluster/group-info.js";
-import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import { describeGroup, firstPlace, lastPlace, partitionsOf } from "../../../../server/routing/describe-group.js";
-import { reportQueues } from "../../../../server/routing/queues/queue-groups.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import type { DescribedGroupMember } from "../../protocol/generated/describe-groups.js";
-import { KafkaWriter } from "../../protocol/writer.js";
+import { hostOf } from "../../../../base/address.ts";
+import { groupBy } from "../../../../base/algorithms/group-by.ts";
+import { type CallContext, maySee } from "../../../../base/call-context.ts";
+import type { GroupInfo } from "../../../../core/cluster/group-info.ts";
+import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import { describeGroup, firstPlace, lastPlace, partitionsOf } from "../../../../server/routing/describe-group.ts";
+import { reportQueues } from "../../../../server/routing/queues/queue-groups.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import type { DescribedGroupMember } from "../../protocol/generated/describe-groups.ts";
+import { KafkaWriter } from "../../protocol/writer.ts";
 
 export async function describeConsumers(
   routing: Routing,

@@ -1,16 +1,16 @@
-import { maySee } from "../../../../base/call-context.js";
-import { mapSome } from "../../../../server/routing/map-some.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
+import { maySee } from "../../../../base/call-context.ts";
+import { mapSome } from "../../../../server/routing/map-some.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
 import type {
   OffsetFetchRequest,
   OffsetFetchRequestGroup,
   OffsetFetchResponse,
   OffsetFetchResponseGroup,
   OffsetFetchResponsePartitions,
-} from "../../protocol/generated/offset-fetch.js";
-import type { KafkaCall } from "../server/api.js";
-import type { GroupEdge } from "./group-edge.js";
-import type { FetchedOffset } from "./native-groups.js";
+} from "../../protocol/generated/offset-fetch.ts";
+import type { KafkaCall } from "../server/api.ts";
+import type { GroupEdge } from "./group-edge.ts";
+import type { FetchedOffset } from "./native-groups.ts";
 
 /** The first versions with a feature. */
 const FROM = { groupError: 2, severalGroups: 8 } as const;

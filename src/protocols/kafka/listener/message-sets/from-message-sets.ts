@@ -1,18 +1,18 @@
-import { Slots, withSlot } from "../../../../base/algorithms/slots.js";
-import { QuireError } from "../../../../base/errors.js";
-import { limits } from "../../../../base/limits.js";
-import { zeroedBuffer } from "../../../../base/own-buffer.js";
-import type { Clock } from "../../../../base/ports.js";
-import { KAFKA_MAGIC, KafkaBatchAt, KafkaCompression, NO_TIMESTAMP } from "../../../../base/records/kafka-batch.js";
-import { loadCodec } from "../../../../wire/compression/codecs.js";
-import { uncompressKafkaRecords } from "../../../../wire/compression/uncompress-kafka-records.js";
-import { writeBatchHeader } from "../../../../wire/kafka-batches/batch-header.js";
-import { GrowingBytes, signedSize } from "../../../../wire/kafka-batches/growing-bytes.js";
-import { NO_BYTES } from "../../protocol/empty-values.js";
-import { checkTimestamp } from "../records/offer-kafka-batch.js";
-import { MessageAt } from "./message-layout.js";
-import { Pacer } from "./pacer.js";
-import { type Message, readMessages } from "./read-messages.js";
+import { Slots, withSlot } from "../../../../base/algorithms/slots.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { limits } from "../../../../base/limits.ts";
+import { zeroedBuffer } from "../../../../base/own-buffer.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import { KAFKA_MAGIC, KafkaBatchAt, KafkaCompression, NO_TIMESTAMP } from "../../../../base/records/kafka-batch.ts";
+import { loadCodec } from "../../../../wire/compression/codecs.ts";
+import { uncompressKafkaRecords } from "../../../../wire/compression/uncompress-kafka-records.ts";
+import { writeBatchHeader } from "../../../../wire/kafka-batches/batch-header.ts";
+import { GrowingBytes, signedSize } from "../../../../wire/kafka-batches/growing-bytes.ts";
+import { NO_BYTES } from "../../protocol/empty-values.ts";
+import { checkTimestamp } from "../records/offer-kafka-batch.ts";
+import { MessageAt } from "./message-layout.ts";
+import { Pacer } from "./pacer.ts";
+import { type Message, readMessages } from "./read-messages.ts";
 
 /** Each conversion may take twice `limits.uncompressedBytes`. */
 const CONVERSIONS_MAX = 2;

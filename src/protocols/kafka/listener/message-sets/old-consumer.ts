@@ -1,4 +1,4 @@
-import type { Offset } from "../../../../base/ids.js";
+import type { Offset } from "../../../../base/ids.ts";
 
 interface Place {
   readonly topicId: string;

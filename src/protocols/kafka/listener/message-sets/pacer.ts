@@ -1,5 +1,5 @@
-import type { Clock } from "../../../../base/ports.js";
-import { SLICE_BYTES } from "../records/kafka-batches.js";
+import type { Clock } from "../../../../base/ports.ts";
+import { SLICE_BYTES } from "../records/kafka-batches.ts";
 
 /** A message costs about as much time as copying this many bytes, because it has a checksum of its own. */
 const MESSAGE_COST_BYTES = 128;

@@ -1,7 +1,7 @@
-import { crc32 } from "../../../../base/algorithms/crc32.js";
-import { QuireError } from "../../../../base/errors.js";
-import { KAFKA_MAGIC, KafkaAttribute, NO_TIMESTAMP, readInt64BE } from "../../../../base/records/kafka-batch.js";
-import { MessageAt as At, emptyMessageBytes, keyAt, LENGTH_FIELD_BYTES, messageEnd } from "./message-layout.js";
+import { crc32 } from "../../../../base/algorithms/crc32.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { KAFKA_MAGIC, KafkaAttribute, NO_TIMESTAMP, readInt64BE } from "../../../../base/records/kafka-batch.ts";
+import { MessageAt as At, emptyMessageBytes, keyAt, LENGTH_FIELD_BYTES, messageEnd } from "./message-layout.ts";
 
 export interface Message {
   readonly bytes: number;

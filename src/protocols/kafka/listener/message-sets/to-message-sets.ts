@@ -1,20 +1,20 @@
-import { crc32 } from "../../../../base/algorithms/crc32.js";
-import { MIB } from "../../../../base/limits.js";
-import { ownBuffer } from "../../../../base/own-buffer.js";
-import type { Clock } from "../../../../base/ports.js";
-import { ConversionCache } from "../../../../base/records/conversion-cache.js";
-import type { Frame } from "../../../../base/records/frame.js";
+import { crc32 } from "../../../../base/algorithms/crc32.ts";
+import { MIB } from "../../../../base/limits.ts";
+import { ownBuffer } from "../../../../base/own-buffer.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import { ConversionCache } from "../../../../base/records/conversion-cache.ts";
+import type { Frame } from "../../../../base/records/frame.ts";
 import {
   KafkaAttribute,
   KafkaBatchAt,
   kafkaAttributesOf,
   kafkaCompressionOf,
   writeInt64BE,
-} from "../../../../base/records/kafka-batch.js";
-import { uncompressKafkaRecords } from "../../../../wire/compression/uncompress-kafka-records.js";
-import { KafkaCursor } from "../../../../wire/kafka-batches/kafka-cursor.js";
-import { MessageAt as At, emptyMessageBytes, keyAt, messageEnd } from "./message-layout.js";
-import { Pacer } from "./pacer.js";
+} from "../../../../base/records/kafka-batch.ts";
+import { uncompressKafkaRecords } from "../../../../wire/compression/uncompress-kafka-records.ts";
+import { KafkaCursor } from "../../../../wire/kafka-batches/kafka-cursor.ts";
+import { MessageAt as At, emptyMessageBytes, keyAt, messageEnd } from "./message-layout.ts";
+import { Pacer } from "./pacer.ts";
 
 const CACHE_BYTES = 16 * MIB;
 const FETCH_TIMESTAMPS_FROM = 2;

@@ -1,10 +1,10 @@
-import { MIB } from "../../../../base/limits.js";
-import type { Clock } from "../../../../base/ports.js";
-import { BodyFormat, type Frame } from "../../../../base/records/frame.js";
-import { Compression } from "../../../../base/records/record-batch.js";
-import { RecordsCursor } from "../../../../wire/codecs/records-codec.js";
-import { uncompressBatch } from "../../../../wire/compression/uncompress-batch.js";
-import { kafkaToRecords } from "../../../../wire/kafka-batches/kafka-to-records.js";
+import { MIB } from "../../../../base/limits.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import { BodyFormat, type Frame } from "../../../../base/records/frame.ts";
+import { Compression } from "../../../../base/records/record-batch.ts";
+import { RecordsCursor } from "../../../../wire/codecs/records-codec.ts";
+import { uncompressBatch } from "../../../../wire/compression/uncompress-batch.ts";
+import { kafkaToRecords } from "../../../../wire/kafka-batches/kafka-to-records.ts";
 
 export interface TimedOffset {
   readonly offset: number;

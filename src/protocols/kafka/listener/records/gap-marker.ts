@@ -1,7 +1,7 @@
-import { zeroedBuffer } from "../../../../base/own-buffer.js";
-import { KafkaAttribute, KafkaBatchAt, NO_TIMESTAMP } from "../../../../base/records/kafka-batch.js";
-import { writeBatchHeader } from "../../../../wire/kafka-batches/batch-header.js";
-import type { PartitionData } from "../../protocol/fetch.js";
+import { zeroedBuffer } from "../../../../base/own-buffer.ts";
+import { KafkaAttribute, KafkaBatchAt, NO_TIMESTAMP } from "../../../../base/records/kafka-batch.ts";
+import { writeBatchHeader } from "../../../../wire/kafka-batches/batch-header.ts";
+import type { PartitionData } from "../../protocol/fetch.ts";
 
 /**
  * Its length, no attributes, two deltas of 0, a key of 4 bytes (version 0, abort), a value of 6 bytes (version 0,

@@ -1,15 +1,15 @@
-import { QuireError } from "../../../../base/errors.js";
-import { limits, MIB } from "../../../../base/limits.js";
-import type { Clock } from "../../../../base/ports.js";
-import { ConversionCache } from "../../../../base/records/conversion-cache.js";
-import type { Frame } from "../../../../base/records/frame.js";
-import { KafkaAttribute, KafkaBatchAt, KafkaCompression } from "../../../../base/records/kafka-batch.js";
-import { Compression } from "../../../../base/records/record-batch.js";
-import { isLarge } from "../../../../base/topics/size-limits.js";
-import { loadCodec } from "../../../../wire/compression/codecs.js";
-import { uncompressBatch } from "../../../../wire/compression/uncompress-batch.js";
-import { writeBatchHeader } from "../../../../wire/kafka-batches/batch-header.js";
-import { RecordsToKafka } from "./records-to-kafka.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { limits, MIB } from "../../../../base/limits.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import { ConversionCache } from "../../../../base/records/conversion-cache.ts";
+import type { Frame } from "../../../../base/records/frame.ts";
+import { KafkaAttribute, KafkaBatchAt, KafkaCompression } from "../../../../base/records/kafka-batch.ts";
+import { Compression } from "../../../../base/records/record-batch.ts";
+import { isLarge } from "../../../../base/topics/size-limits.ts";
+import { loadCodec } from "../../../../wire/compression/codecs.ts";
+import { uncompressBatch } from "../../../../wire/compression/uncompress-batch.ts";
+import { writeBatchHeader } from "../../../../wire/kafka-batches/batch-header.ts";
+import { RecordsToKafka } from "./records-to-kafka.ts";
 
 const CACHE_BYTES = 16 * MIB;
 /** A larger conversion pauses after each slice of this size, which takes some milliseconds. */

@@ -1,11 +1,11 @@
-import { Slots } from "../../../../base/algorithms/slots.js";
-import { limits } from "../../../../base/limits.js";
-import type { Clock } from "../../../../base/ports.js";
-import { KafkaBatchAt as At, kafkaCompressionOf } from "../../../../base/records/kafka-batch.js";
-import { uncompressKafkaRecords } from "../../../../wire/compression/uncompress-kafka-records.js";
-import { KafkaCursor } from "../../../../wire/kafka-batches/kafka-cursor.js";
-import { SLICE_BYTES } from "./kafka-batches.js";
-import type { OfferedKafkaBatch } from "./offer-kafka-batch.js";
+import { Slots } from "../../../../base/algorithms/slots.ts";
+import { limits } from "../../../../base/limits.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import { KafkaBatchAt as At, kafkaCompressionOf } from "../../../../base/records/kafka-batch.ts";
+import { uncompressKafkaRecords } from "../../../../wire/compression/uncompress-kafka-records.ts";
+import { KafkaCursor } from "../../../../wire/kafka-batches/kafka-cursor.ts";
+import { SLICE_BYTES } from "./kafka-batches.ts";
+import type { OfferedKafkaBatch } from "./offer-kafka-batch.ts";
 
 /** Each unpacked batch may take `limits.uncompressedBytes`. */
 const UNPACKING_MAX = 2;

@@ -1,5 +1,5 @@
-import { QuireError, type Reason } from "../../../../base/errors.js";
-import { limits } from "../../../../base/limits.js";
+import { QuireError, type Reason } from "../../../../base/errors.ts";
+import { limits } from "../../../../base/limits.ts";
 import {
   KafkaBatchAt as At,
   KAFKA_MAGIC,
@@ -9,11 +9,11 @@ import {
   kafkaCompressionOf,
   NO_TIMESTAMP,
   readInt64BE,
-} from "../../../../base/records/kafka-batch.js";
-import { Compression } from "../../../../base/records/record-batch.js";
-import type { KafkaRecords, OfferedBatch } from "../../../../core/broker/data-plane-port.js";
-import { crc32c } from "../../../../wire/kafka-batches/crc32c.js";
-import { KafkaCursor } from "../../../../wire/kafka-batches/kafka-cursor.js";
+} from "../../../../base/records/kafka-batch.ts";
+import { Compression } from "../../../../base/records/record-batch.ts";
+import type { KafkaRecords, OfferedBatch } from "../../../../core/broker/data-plane-port.ts";
+import { crc32c } from "../../../../wire/kafka-batches/crc32c.ts";
+import { KafkaCursor } from "../../../../wire/kafka-batches/kafka-cursor.ts";
 
 export interface OfferedKafkaBatch extends OfferedBatch {
   readonly kafka: KafkaRecords;

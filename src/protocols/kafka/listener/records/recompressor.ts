@@ -1,18 +1,18 @@
-import { Slots } from "../../../../base/algorithms/slots.js";
+import { Slots } from "../../../../base/algorithms/slots.ts";
 import {
   KafkaBatchAt as At,
   KafkaAttribute,
   KafkaCompression,
   kafkaAttributesOf,
   kafkaCompressionOf,
-} from "../../../../base/records/kafka-batch.js";
-import type { SizeLimits } from "../../../../base/topics/size-limits.js";
-import type { TopicSettings } from "../../../../core/cluster/view.js";
-import { loadCodec } from "../../../../wire/compression/codecs.js";
-import { compressSnappy } from "../../../../wire/compression/snappy.js";
-import { uncompressKafkaRecords } from "../../../../wire/compression/uncompress-kafka-records.js";
-import { crc32c } from "../../../../wire/kafka-batches/crc32c.js";
-import { type OfferedKafkaBatch, offerKafkaBatch } from "./offer-kafka-batch.js";
+} from "../../../../base/records/kafka-batch.ts";
+import type { SizeLimits } from "../../../../base/topics/size-limits.ts";
+import type { TopicSettings } from "../../../../core/cluster/view.ts";
+import { loadCodec } from "../../../../wire/compression/codecs.ts";
+import { compressSnappy } from "../../../../wire/compression/snappy.ts";
+import { uncompressKafkaRecords } from "../../../../wire/compression/uncompress-kafka-records.ts";
+import { crc32c } from "../../../../wire/kafka-batches/crc32c.ts";
+import { type OfferedKafkaBatch, offerKafkaBatch } from "./offer-kafka-batch.ts";
 
 type CompressionName = keyof typeof KafkaCompression;
 

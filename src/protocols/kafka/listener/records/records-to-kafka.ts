@@ -1,10 +1,10 @@
-import { QuireError } from "../../../../base/errors.js";
-import { KafkaBatchAt } from "../../../../base/records/kafka-batch.js";
-import type { RecordBatchHeader } from "../../../../base/records/record-batch.js";
-import { HeaderField, RecordField, RecordsCursor } from "../../../../wire/codecs/records-codec.js";
-import { GrowingBytes, signedSize } from "../../../../wire/kafka-batches/growing-bytes.js";
-import { KAFKA_HEADERS_MAX } from "../../../../wire/kafka-batches/kafka-cursor.js";
-import { ProtoReader } from "../../../../wire/protobuf/proto-reader.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { KafkaBatchAt } from "../../../../base/records/kafka-batch.ts";
+import type { RecordBatchHeader } from "../../../../base/records/record-batch.ts";
+import { HeaderField, RecordField, RecordsCursor } from "../../../../wire/codecs/records-codec.ts";
+import { GrowingBytes, signedSize } from "../../../../wire/kafka-batches/growing-bytes.ts";
+import { KAFKA_HEADERS_MAX } from "../../../../wire/kafka-batches/kafka-cursor.ts";
+import { ProtoReader } from "../../../../wire/protobuf/proto-reader.ts";
 
 const NULL = -1;
 

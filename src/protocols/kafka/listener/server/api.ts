@@ -1,13 +1,13 @@
 /** What the handlers of Kafka's APIs receive from the listener, and what they give to it. */
 
-import type { NodeId, ReplicaSetId } from "../../../../base/ids.js";
-import type { Logger, Metrics } from "../../../../base/ports.js";
-import type { TopicSettings } from "../../../../core/cluster/view.js";
-import type { ProducerIds } from "../../../../server/routing/producer-ids.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import type { Statistics } from "../../../../server/statistics/statistics.js";
-import type { ApiCodec } from "../../protocol/api-codec.js";
-import type { KafkaRouting } from "../../service/kafka-routing.js";
+import type { NodeId, ReplicaSetId } from "../../../../base/ids.ts";
+import type { Logger, Metrics } from "../../../../base/ports.ts";
+import type { TopicSettings } from "../../../../core/cluster/view.ts";
+import type { ProducerIds } from "../../../../server/routing/producer-ids.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import type { Statistics } from "../../../../server/statistics/statistics.ts";
+import type { ApiCodec } from "../../protocol/api-codec.ts";
+import type { KafkaRouting } from "../../service/kafka-routing.ts";
 
 /** The settings of the broker that handlers use. */
 export interface KafkaSettings {

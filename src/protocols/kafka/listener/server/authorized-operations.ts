@@ -1,7 +1,7 @@
-import type { CoreResource, Operation } from "../../../../base/access/access.js";
-import { OPERATIONS } from "../../model/acl.js";
-import { type AclEdge, hasExactAcls, seesConfigs } from "../admin/finer-rights.js";
-import type { KafkaCall } from "./api.js";
+import type { CoreResource, Operation } from "../../../../base/access/access.ts";
+import { OPERATIONS } from "../../model/acl.ts";
+import { type AclEdge, hasExactAcls, seesConfigs } from "../admin/finer-rights.ts";
+import type { KafkaCall } from "./api.ts";
 
 /** The operations that Kafka reports for each kind of resource, besides DESCRIBE_CONFIGS. */
 const REPORTED: Readonly<Record<Exclude<CoreResource, "producer">, readonly Exclude<Operation, "impersonate">[]>> = {

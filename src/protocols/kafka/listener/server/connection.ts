@@ -1,14 +1,14 @@
-import { Fifo } from "../../../../base/algorithms/fifo.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { Clock } from "../../../../base/ports.js";
-import type { Lane } from "../../../../base/scheduler/scheduler.js";
-import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
-import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.js";
-import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
-import { readInPlace } from "../../../../server/listener/read-in-place.js";
-import type { RequestBudget } from "../../../../server/listener/request-budget.js";
-import type { ByteSocket } from "../../../../server/listener/socket-port.js";
-import { crowdsOthersOut, SocketPump } from "../../../../server/listener/socket-pump.js";
+import { Fifo } from "../../../../base/algorithms/fifo.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import type { Lane } from "../../../../base/scheduler/scheduler.ts";
+import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.ts";
+import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.ts";
+import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.ts";
+import { readInPlace } from "../../../../server/listener/read-in-place.ts";
+import type { RequestBudget } from "../../../../server/listener/request-budget.ts";
+import type { ByteSocket } from "../../../../server/listener/socket-port.ts";
+import { crowdsOthersOut, SocketPump } from "../../../../server/listener/socket-pump.ts";
 
 export interface Reply {
   /** Empty if nothing is sent. */

@@ -1,13 +1,13 @@
-import { QuireError } from "../../../../base/errors.js";
-import { isTopicName } from "../../../../base/names.js";
-import type { TopicInfo } from "../../../../core/cluster/view.js";
-import { noteMissingTopic } from "../../../../server/routing/note-missing-topic.js";
-import { createTopic } from "../../../../server/routing/topics.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import { callToCreate } from "../admin/finer-rights.js";
-import type { KafkaCall, KafkaEdge } from "./api.js";
-import { KAFKA_INTERNAL_TOPICS } from "./kafka-internal-topics.js";
-import { toErrorCode } from "./to-error-code.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { isTopicName } from "../../../../base/names.ts";
+import type { TopicInfo } from "../../../../core/cluster/view.ts";
+import { noteMissingTopic } from "../../../../server/routing/note-missing-topic.ts";
+import { createTopic } from "../../../../server/routing/topics.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { callToCreate } from "../admin/finer-rights.ts";
+import type { KafkaCall, KafkaEdge } from "./api.ts";
+import { KAFKA_INTERNAL_TOPICS } from "./kafka-internal-topics.ts";
+import { toErrorCode } from "./to-error-code.ts";
 
 /**
  * The number of missing topics for which one request asks the controller, and the number that it creates. The client

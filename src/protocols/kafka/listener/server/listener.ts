@@ -1,26 +1,26 @@
 import { setMaxListeners } from "node:events";
-import { splitAddress } from "../../../../base/address.js";
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import type { NodeId } from "../../../../base/ids.js";
-import { metricsOf } from "../../../../base/metrics/metrics-of.js";
-import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
-import type { Listener, ListenerParts, SocketListener } from "../../../../server/listener/listener.js";
-import { stopping } from "../../../../server/listener/socket-server.js";
-import { ProducerIds } from "../../../../server/routing/producer-ids.js";
-import { kafkaMetrics } from "../../model/kafka-metrics.js";
-import { MalformedMessageError } from "../../protocol/malformed-message-error.js";
-import { adminApis } from "../admin/admin-apis.js";
-import { operatorApis } from "../admin/operator-apis.js";
-import { consumerGroupApis } from "../consumer-groups/consumer-group-apis.js";
-import { dataApis } from "../data/data-apis.js";
-import { groupApis } from "../groups/group-apis.js";
-import { shareGroupApis } from "../share-groups/share-group-apis.js";
-import { transactionApis } from "../transactions/transaction-apis.js";
-import type { KafkaAddress, KafkaEdge, ServedApi } from "./api.js";
-import { ApiTable } from "./api-table.js";
-import { Connection } from "./connection.js";
-import { metadataApis } from "./metadata-apis.js";
-import { Session } from "./session.js";
+import { splitAddress } from "../../../../base/address.ts";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import { metricsOf } from "../../../../base/metrics/metrics-of.ts";
+import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.ts";
+import type { Listener, ListenerParts, SocketListener } from "../../../../server/listener/listener.ts";
+import { stopping } from "../../../../server/listener/socket-server.ts";
+import { ProducerIds } from "../../../../server/routing/producer-ids.ts";
+import { kafkaMetrics } from "../../model/kafka-metrics.ts";
+import { MalformedMessageError } from "../../protocol/malformed-message-error.ts";
+import { adminApis } from "../admin/admin-apis.ts";
+import { operatorApis } from "../admin/operator-apis.ts";
+import { consumerGroupApis } from "../consumer-groups/consumer-group-apis.ts";
+import { dataApis } from "../data/data-apis.ts";
+import { groupApis } from "../groups/group-apis.ts";
+import { shareGroupApis } from "../share-groups/share-group-apis.ts";
+import { transactionApis } from "../transactions/transaction-apis.ts";
+import type { KafkaAddress, KafkaEdge, ServedApi } from "./api.ts";
+import { ApiTable } from "./api-table.ts";
+import { Connection } from "./connection.ts";
+import { metadataApis } from "./metadata-apis.ts";
+import { Session } from "./session.ts";
 
 const LOGIN_MESSAGES = {
   credentialsRequired: "this broker requires a login; set the client to SASL, or give it a certificate",

@@ -1,22 +1,22 @@
 /** Metadata and DescribeCluster: the brokers, the topics and their leaders. */
 
-import { maySee } from "../../../../base/call-context.js";
-import type { NodeId } from "../../../../base/ids.js";
-import { isCompanion } from "../../../../base/topics/companion-topic.js";
-import { shownLeader } from "../../../../core/cluster/shown-leader.js";
-import type { PartitionInfo, TopicInfo } from "../../../../core/cluster/view.js";
-import { checkReady } from "../../../../server/routing/topics.js";
-import { ZERO_UUID } from "../../protocol/empty-values.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
+import { maySee } from "../../../../base/call-context.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import { isCompanion } from "../../../../base/topics/companion-topic.ts";
+import { shownLeader } from "../../../../core/cluster/shown-leader.ts";
+import type { PartitionInfo, TopicInfo } from "../../../../core/cluster/view.ts";
+import { checkReady } from "../../../../server/routing/topics.ts";
+import { ZERO_UUID } from "../../protocol/empty-values.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
 import {
   DescribeCluster,
   type DescribeClusterRequest,
   type DescribeClusterResponse,
-} from "../../protocol/generated/describe-cluster.js";
-import { Metadata, type MetadataRequest, type MetadataResponse } from "../../protocol/generated/metadata.js";
-import { type KafkaCall, type KafkaEdge, type ServedApi, serve } from "./api.js";
-import { authorizedOperations } from "./authorized-operations.js";
-import { findNamedTopics } from "./find-named-topics.js";
+} from "../../protocol/generated/describe-cluster.ts";
+import { Metadata, type MetadataRequest, type MetadataResponse } from "../../protocol/generated/metadata.ts";
+import { type KafkaCall, type KafkaEdge, type ServedApi, serve } from "./api.ts";
+import { authorizedOperations } from "./authorized-operations.ts";
+import { findNamedTopics } from "./find-named-topics.ts";
 
 type TopicMetadata = NonNullable<MetadataResponse["topics"]>[number];
 

@@ -2,9 +2,9 @@
  * What Kafka requests use of a quota. A response says how long the client's next request would wait, and most clients
  * then pause by themselves. Quotas are thus paid afterwards: the next request waits, even on a new connection.
  */
-import type { Usage } from "../../../../server/security/quotas/meter.js";
-import { ShareFetch } from "../../protocol/generated/share-fetch.js";
-import { FETCH_KEY, PRODUCE_KEY } from "./api-table.js";
+import type { Usage } from "../../../../server/security/quotas/meter.ts";
+import { ShareFetch } from "../../protocol/generated/share-fetch.ts";
+import { FETCH_KEY, PRODUCE_KEY } from "./api-table.ts";
 
 /**
  * Requests that keep a session alive or finish work: OffsetCommit, JoinGroup, Heartbeat, LeaveGroup, SyncGroup, EndTxn,

@@ -1,14 +1,14 @@
-import { assert } from "../../../../base/assert.js";
-import { QuireError } from "../../../../base/errors.js";
-import { zeroedBuffer } from "../../../../base/own-buffer.js";
-import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
-import type { SaslLogin, SessionLogin } from "../../../../server/listener/session-login.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import { SaslAuthenticate } from "../../protocol/generated/sasl-authenticate.js";
-import { SaslHandshake } from "../../protocol/generated/sasl-handshake.js";
-import { encodeResponse, LENGTH_BYTES, type RequestHeader, readRequestBody } from "../../protocol/headers.js";
-import type { KafkaReader } from "../../protocol/reader.js";
-import type { Reply } from "./connection.js";
+import { assert } from "../../../../base/assert.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { zeroedBuffer } from "../../../../base/own-buffer.ts";
+import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.ts";
+import type { SaslLogin, SessionLogin } from "../../../../server/listener/session-login.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { SaslAuthenticate } from "../../protocol/generated/sasl-authenticate.ts";
+import { SaslHandshake } from "../../protocol/generated/sasl-handshake.ts";
+import { encodeResponse, LENGTH_BYTES, type RequestHeader, readRequestBody } from "../../protocol/headers.ts";
+import type { KafkaReader } from "../../protocol/reader.ts";
+import type { Reply } from "./connection.ts";
 
 /** A client may set a timer for the lifetime, and those of JavaScript overflow after 24 days. */
 const LIFETIME_MS_MAX = 86_400_000;

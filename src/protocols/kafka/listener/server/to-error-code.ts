@@ -1,7 +1,7 @@
-import type { Resource } from "../../../../base/access/access.js";
-import { InvariantError } from "../../../../base/assert.js";
-import { QuireError, type Reason } from "../../../../base/errors.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
+import type { Resource } from "../../../../base/access/access.ts";
+import { InvariantError } from "../../../../base/assert.ts";
+import { QuireError, type Reason } from "../../../../base/errors.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
 
 type Code = (typeof ErrorCode)[keyof typeof ErrorCode];
 

@@ -1,14 +1,14 @@
 /** Turns acknowledgements into receipts for the leases of their member. */
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { isStrict } from "../../../../base/queues/queue-settings.js";
-import { firstPosition } from "../../../../core/broker/formats/first-position.js";
-import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.js";
-import type { Receipt } from "../../../../core/broker/queues/queues-port.js";
-import { answerReceipt } from "../../../../core/broker/queues/receipts/answer-receipt.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import type { AcknowledgementBatch } from "../../protocol/generated/share-acknowledge.js";
-import { refuse } from "../admin/refusal.js";
-import type { SessionOwner } from "./share-sessions.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { isStrict } from "../../../../base/queues/queue-settings.ts";
+import { firstPosition } from "../../../../core/broker/formats/first-position.ts";
+import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.ts";
+import type { Receipt } from "../../../../core/broker/queues/queues-port.ts";
+import { answerReceipt } from "../../../../core/broker/queues/receipts/answer-receipt.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import type { AcknowledgementBatch } from "../../protocol/generated/share-acknowledge.ts";
+import { refuse } from "../admin/refusal.ts";
+import type { SessionOwner } from "./share-sessions.ts";
 
 const GAP = 0;
 const RENEW = 4;

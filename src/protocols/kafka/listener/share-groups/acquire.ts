@@ -1,11 +1,11 @@
-import { countdown } from "../../../../base/call-context.js";
-import { onAbort } from "../../../../base/on-abort.js";
-import type { Clock } from "../../../../base/ports.js";
-import type { LocalQueue } from "../../../../core/broker/queues/local-queue.js";
-import type { LeaseDelivery } from "../../../../core/broker/queues/queues-port.js";
-import { takeJobs } from "../../../../core/broker/queues/take-jobs.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import type { KafkaCall } from "../server/api.js";
+import { countdown } from "../../../../base/call-context.ts";
+import { onAbort } from "../../../../base/on-abort.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import type { LocalQueue } from "../../../../core/broker/queues/local-queue.ts";
+import type { LeaseDelivery } from "../../../../core/broker/queues/queues-port.ts";
+import { takeJobs } from "../../../../core/broker/queues/take-jobs.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import type { KafkaCall } from "../server/api.ts";
 
 /** The pause while a group has jobs that the member cannot get, for example in a partition outside its session. */
 const PAUSE_MS = 20;

@@ -4,12 +4,12 @@
  * The batches are built from single records, which the leader has decoded already. They contain exactly the acquired
  * records, so compression, aborted transactions, compaction, tiers and delays need no code here.
  */
-import { QuireError } from "../../../../base/errors.js";
-import type { LeaseDelivery } from "../../../../core/broker/queues/queues-port.js";
-import { RecordsCursor } from "../../../../wire/codecs/records-codec.js";
-import { writeBatchHeader } from "../../../../wire/kafka-batches/batch-header.js";
-import { timestampAttributeOf } from "../records/kafka-batches.js";
-import { RecordsToKafka } from "../records/records-to-kafka.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { LeaseDelivery } from "../../../../core/broker/queues/queues-port.ts";
+import { RecordsCursor } from "../../../../wire/codecs/records-codec.ts";
+import { writeBatchHeader } from "../../../../wire/kafka-batches/batch-header.ts";
+import { timestampAttributeOf } from "../records/kafka-batches.ts";
+import { RecordsToKafka } from "../records/records-to-kafka.ts";
 
 const DELIVERY_COUNT_MAX = 2 ** 15 - 1;
 

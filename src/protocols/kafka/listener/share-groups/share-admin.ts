@@ -1,15 +1,15 @@
 /** Describes and deletes share groups. */
-import { maySee } from "../../../../base/call-context.js";
-import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
-import { audited } from "../../../../server/routing/audited.js";
-import { changeQueues, reportQueues } from "../../../../server/routing/queues/queue-groups.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import type { DescribedGroup } from "../../protocol/generated/share-group-describe.js";
-import { refuse } from "../admin/refusal.js";
-import type { KafkaCall } from "../server/api.js";
-import { checkGroup, needJobs, queueGroupsOf } from "./share-group.js";
-import { assignmentOf } from "./share-heartbeat.js";
-import { ShareMembers } from "./share-members.js";
+import { maySee } from "../../../../base/call-context.ts";
+import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
+import { audited } from "../../../../server/routing/audited.ts";
+import { changeQueues, reportQueues } from "../../../../server/routing/queues/queue-groups.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import type { DescribedGroup } from "../../protocol/generated/share-group-describe.ts";
+import { refuse } from "../admin/refusal.ts";
+import type { KafkaCall } from "../server/api.ts";
+import { checkGroup, needJobs, queueGroupsOf } from "./share-group.ts";
+import { assignmentOf } from "./share-heartbeat.ts";
+import { ShareMembers } from "./share-members.ts";
 
 /** @throws QuireError if this broker does not coordinate the group */
 export const isShareGroup = (routing: Routing, name: string): boolean =>

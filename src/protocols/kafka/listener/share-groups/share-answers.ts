@@ -1,13 +1,13 @@
-import type { QuireError } from "../../../../base/errors.js";
-import type { NodeId } from "../../../../base/ids.js";
-import { shownLeader } from "../../../../core/cluster/shown-leader.js";
-import type { TopicInfo } from "../../../../core/cluster/view.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import type { PartitionData } from "../../protocol/generated/share-fetch.js";
-import { type Outcome, outcomeOf } from "../admin/refusal.js";
-import { readErrorCode } from "../data/read-error-code.js";
-import type { KafkaEdge } from "../server/api.js";
-import type { SharePartition } from "./share-sessions.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import { shownLeader } from "../../../../core/cluster/shown-leader.ts";
+import type { TopicInfo } from "../../../../core/cluster/view.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { PartitionData } from "../../protocol/generated/share-fetch.ts";
+import { type Outcome, outcomeOf } from "../admin/refusal.ts";
+import { readErrorCode } from "../data/read-error-code.ts";
+import type { KafkaEdge } from "../server/api.ts";
+import type { SharePartition } from "./share-sessions.ts";
 
 const NO_LEADER = { leaderId: -1, leaderEpoch: -1 };
 

@@ -1,28 +1,28 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { queueSubscription } from "../../../../base/connections/subscription-log.js";
-import { queueLimits } from "../../../../base/limits.js";
-import { usesAppendTime } from "../../../../base/topics/topic-settings.js";
-import type { LeaseDelivery, Receipt } from "../../../../core/broker/queues/queues-port.js";
-import { answerReceipt } from "../../../../core/broker/queues/receipts/answer-receipt.js";
-import { termOfLease } from "../../../../core/broker/queues/state/lease-id.js";
-import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
-import type { TopicInfo } from "../../../../core/cluster/view.js";
-import { toTouchCompanionGroup } from "../../../../server/routing/owner-permissions.js";
-import { shareSettingsOf } from "../../../../server/routing/queues/share-settings.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { queueSubscription } from "../../../../base/connections/subscription-log.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import { usesAppendTime } from "../../../../base/topics/topic-settings.ts";
+import type { LeaseDelivery, Receipt } from "../../../../core/broker/queues/queues-port.ts";
+import { answerReceipt } from "../../../../core/broker/queues/receipts/answer-receipt.ts";
+import { termOfLease } from "../../../../core/broker/queues/state/lease-id.ts";
+import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
+import type { TopicInfo } from "../../../../core/cluster/view.ts";
+import { toTouchCompanionGroup } from "../../../../server/routing/owner-permissions.ts";
+import { shareSettingsOf } from "../../../../server/routing/queues/share-settings.ts";
 import type {
   AcknowledgementBatch,
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
-} from "../../protocol/generated/share-acknowledge.js";
-import type { ShareFetchRequest, ShareFetchResponse } from "../../protocol/generated/share-fetch.js";
-import { checkCount } from "../admin/admin-steps.js";
-import { type Outcome, refuse, SUCCESS } from "../admin/refusal.js";
-import type { KafkaCall, KafkaEdge } from "../server/api.js";
-import { acknowledge, returnRecords } from "./acknowledge.js";
-import { acquire, type Source } from "./acquire.js";
-import { acquiredRecordsOf } from "./acquired-records.js";
-import { partitionOutcome, ShareAnswers } from "./share-answers.js";
-import { checkGroup, needJobs, queueGroupOf, workerOf } from "./share-group.js";
+} from "../../protocol/generated/share-acknowledge.ts";
+import type { ShareFetchRequest, ShareFetchResponse } from "../../protocol/generated/share-fetch.ts";
+import { checkCount } from "../admin/admin-steps.ts";
+import { type Outcome, refuse, SUCCESS } from "../admin/refusal.ts";
+import type { KafkaCall, KafkaEdge } from "../server/api.ts";
+import { acknowledge, returnRecords } from "./acknowledge.ts";
+import { acquire, type Source } from "./acquire.ts";
+import { acquiredRecordsOf } from "./acquired-records.ts";
+import { partitionOutcome, ShareAnswers } from "./share-answers.ts";
+import { checkGroup, needJobs, queueGroupOf, workerOf } from "./share-group.ts";
 import {
   CLOSE,
   keyOfPartition,
@@ -31,7 +31,7 @@ import {
   type SharePartition,
   type ShareSession,
   ShareSessions,
-} from "./share-sessions.js";
+} from "./share-sessions.ts";
 
 /** A waiting fetch does not notice that a partition has moved. */
 const WAIT_MS_MAX = 5_000;

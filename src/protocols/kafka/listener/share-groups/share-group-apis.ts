@@ -1,18 +1,18 @@
-import { AlterShareGroupOffsets } from "../../protocol/generated/alter-share-group-offsets.js";
-import { DeleteShareGroupOffsets } from "../../protocol/generated/delete-share-group-offsets.js";
-import { DescribeShareGroupOffsets } from "../../protocol/generated/describe-share-group-offsets.js";
-import { ShareAcknowledge } from "../../protocol/generated/share-acknowledge.js";
-import { ShareFetch } from "../../protocol/generated/share-fetch.js";
-import { ShareGroupDescribe } from "../../protocol/generated/share-group-describe.js";
-import { ShareGroupHeartbeat } from "../../protocol/generated/share-group-heartbeat.js";
-import { answerEach, checkCount, distinct } from "../admin/admin-steps.js";
-import { type Outcome, outcomeOf } from "../admin/refusal.js";
-import { type KafkaEdge, type ServedApi, serve } from "../server/api.js";
-import { authorizedOperations } from "../server/authorized-operations.js";
-import { describeShareGroup } from "./share-admin.js";
-import { ShareFetchHandler } from "./share-fetch-handler.js";
-import { shareHeartbeat } from "./share-heartbeat.js";
-import { alterOffsets, deleteOffsets, describeOffsets } from "./share-offsets.js";
+import { AlterShareGroupOffsets } from "../../protocol/generated/alter-share-group-offsets.ts";
+import { DeleteShareGroupOffsets } from "../../protocol/generated/delete-share-group-offsets.ts";
+import { DescribeShareGroupOffsets } from "../../protocol/generated/describe-share-group-offsets.ts";
+import { ShareAcknowledge } from "../../protocol/generated/share-acknowledge.ts";
+import { ShareFetch } from "../../protocol/generated/share-fetch.ts";
+import { ShareGroupDescribe } from "../../protocol/generated/share-group-describe.ts";
+import { ShareGroupHeartbeat } from "../../protocol/generated/share-group-heartbeat.ts";
+import { answerEach, checkCount, distinct } from "../admin/admin-steps.ts";
+import { type Outcome, outcomeOf } from "../admin/refusal.ts";
+import { type KafkaEdge, type ServedApi, serve } from "../server/api.ts";
+import { authorizedOperations } from "../server/authorized-operations.ts";
+import { describeShareGroup } from "./share-admin.ts";
+import { ShareFetchHandler } from "./share-fetch-handler.ts";
+import { shareHeartbeat } from "./share-heartbeat.ts";
+import { alterOffsets, deleteOffsets, describeOffsets } from "./share-offsets.ts";
 
 const failure = (thrown: unknown): Outcome => outcomeOf(thrown, "group");
 

@@ -1,18 +1,18 @@
 /** Maps a share group to queue groups, and its members to workers. */
 
-import { groupBy } from "../../../../base/algorithms/group-by.js";
-import { QuireError } from "../../../../base/errors.js";
-import { checkQueueGroupName } from "../../../../base/names.js";
-import type { ShareSettings } from "../../../../base/queues/share-settings.js";
-import type { QueueGroupInfo, QueuesView } from "../../../../core/cluster/queue-info.js";
-import { toTouchCompanionGroup } from "../../../../server/routing/owner-permissions.js";
-import { checkShareLevel } from "../../../../server/routing/queues/share-settings.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.js";
-import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
-import { need } from "../admin/admin-steps.js";
-import { refuse, shown } from "../admin/refusal.js";
-import type { KafkaCall } from "../server/api.js";
+import { groupBy } from "../../../../base/algorithms/group-by.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { checkQueueGroupName } from "../../../../base/names.ts";
+import type { ShareSettings } from "../../../../base/queues/share-settings.ts";
+import type { QueueGroupInfo, QueuesView } from "../../../../core/cluster/queue-info.ts";
+import { toTouchCompanionGroup } from "../../../../server/routing/owner-permissions.ts";
+import { checkShareLevel } from "../../../../server/routing/queues/share-settings.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.ts";
+import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.ts";
+import { need } from "../admin/admin-steps.ts";
+import { refuse, shown } from "../admin/refusal.ts";
+import type { KafkaCall } from "../server/api.ts";
 
 export type QueueName = Pick<QueueGroupInfo, "topic" | "name">;
 

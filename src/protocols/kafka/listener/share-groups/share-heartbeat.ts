@@ -1,23 +1,23 @@
 /** Answers ShareGroupHeartbeat, and creates the queue groups of new subscriptions. */
 import { createHash } from "node:crypto";
-import { hostOf } from "../../../../base/address.js";
-import { countdown } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import { kafkaGroupLimits } from "../../../../base/limits.js";
-import { isTopicName } from "../../../../base/names.js";
-import { startAgeMs } from "../../../../base/queues/share-settings.js";
-import { listOffsets } from "../../../../server/routing/list-offsets.js";
-import { allAnswered } from "../../../../server/routing/queues/ask-partitions.js";
-import { configureQueue } from "../../../../server/routing/queues/queue-groups.js";
-import { newestShareSettings, shareSettingsOf } from "../../../../server/routing/queues/share-settings.js";
-import type { OffsetQuery } from "../../../../server/routing/request-types.js";
-import type { Routing } from "../../../../server/routing/routing.js";
+import { hostOf } from "../../../../base/address.ts";
+import { countdown } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { kafkaGroupLimits } from "../../../../base/limits.ts";
+import { isTopicName } from "../../../../base/names.ts";
+import { startAgeMs } from "../../../../base/queues/share-settings.ts";
+import { listOffsets } from "../../../../server/routing/list-offsets.ts";
+import { allAnswered } from "../../../../server/routing/queues/ask-partitions.ts";
+import { configureQueue } from "../../../../server/routing/queues/queue-groups.ts";
+import { newestShareSettings, shareSettingsOf } from "../../../../server/routing/queues/share-settings.ts";
+import type { OffsetQuery } from "../../../../server/routing/request-types.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
 import type {
   ShareGroupHeartbeatRequest as Request,
   ShareGroupHeartbeatResponse as Response,
-} from "../../protocol/generated/share-group-heartbeat.js";
-import { refuse } from "../admin/refusal.js";
-import type { KafkaCall } from "../server/api.js";
+} from "../../protocol/generated/share-group-heartbeat.ts";
+import { refuse } from "../admin/refusal.ts";
+import type { KafkaCall } from "../server/api.ts";
 import {
   checkGroup,
   checkNoConsumerGroup,
@@ -26,8 +26,8 @@ import {
   queueDefaults,
   queueGroupOf,
   workerOf,
-} from "./share-group.js";
-import { ShareMembers } from "./share-members.js";
+} from "./share-group.ts";
+import { ShareMembers } from "./share-members.ts";
 
 const JOIN = 0;
 const LEAVE = -1;

@@ -1,11 +1,11 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { kafkaGroupLimits } from "../../../../base/limits.js";
-import type { Clock } from "../../../../base/ports.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import { memoryFull } from "../../state/groups/group-refusals.js";
-import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.js";
-import { refuse } from "../admin/refusal.js";
-import { coordinatorOf } from "./share-group.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { kafkaGroupLimits } from "../../../../base/limits.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import { memoryFull } from "../../state/groups/group-refusals.ts";
+import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.ts";
+import { refuse } from "../admin/refusal.ts";
+import { coordinatorOf } from "./share-group.ts";
 
 interface ShareMember {
   readonly memberId: string;

@@ -2,32 +2,32 @@
  * DescribeShareGroupOffsets, AlterShareGroupOffsets and DeleteShareGroupOffsets. Each function throws the errors of the
  * whole group.
  */
-import { countdown, maySee } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { TopicInfo } from "../../../../core/cluster/view.js";
-import { audited } from "../../../../server/routing/audited.js";
-import { allAnswered, askPartitions } from "../../../../server/routing/queues/ask-partitions.js";
-import { configureQueue, forPartitions } from "../../../../server/routing/queues/queue-groups.js";
-import { newestShareSettings } from "../../../../server/routing/queues/share-settings.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
+import { countdown, maySee } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { TopicInfo } from "../../../../core/cluster/view.ts";
+import { audited } from "../../../../server/routing/audited.ts";
+import { allAnswered, askPartitions } from "../../../../server/routing/queues/ask-partitions.ts";
+import { configureQueue, forPartitions } from "../../../../server/routing/queues/queue-groups.ts";
+import { newestShareSettings } from "../../../../server/routing/queues/share-settings.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
 import type {
   AlterShareGroupOffsetsRequest,
   AlterShareGroupOffsetsResponse,
-} from "../../protocol/generated/alter-share-group-offsets.js";
+} from "../../protocol/generated/alter-share-group-offsets.ts";
 import type {
   DeleteShareGroupOffsetsRequest,
   DeleteShareGroupOffsetsResponse,
-} from "../../protocol/generated/delete-share-group-offsets.js";
+} from "../../protocol/generated/delete-share-group-offsets.ts";
 import type {
   DescribeShareGroupOffsetsRequestGroup,
   DescribeShareGroupOffsetsResponseGroup,
-} from "../../protocol/generated/describe-share-group-offsets.js";
-import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin/admin-steps.js";
-import { outcomeOf, refuse, SUCCESS } from "../admin/refusal.js";
-import { userTopic } from "../admin/topics/user-topic.js";
-import type { KafkaCall } from "../server/api.js";
-import { checkExists, checkUnused, deleteQueueGroup } from "./share-admin.js";
+} from "../../protocol/generated/describe-share-group-offsets.ts";
+import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin/admin-steps.ts";
+import { outcomeOf, refuse, SUCCESS } from "../admin/refusal.ts";
+import { userTopic } from "../admin/topics/user-topic.ts";
+import type { KafkaCall } from "../server/api.ts";
+import { checkExists, checkUnused, deleteQueueGroup } from "./share-admin.ts";
 import {
   checkGroup,
   checkNoConsumerGroup,
@@ -35,8 +35,8 @@ import {
   queueDefaults,
   queueGroupOf,
   queueGroupsOf,
-} from "./share-group.js";
-import { assignmentOf, startOffsetsOf } from "./share-heartbeat.js";
+} from "./share-group.ts";
+import { assignmentOf, startOffsetsOf } from "./share-heartbeat.ts";
 
 const NO_OFFSET = { startOffset: -1, leaderEpoch: -1, lag: -1 };
 /** A partition without a leader delays the description of the others by no more. */

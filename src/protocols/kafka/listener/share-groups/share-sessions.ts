@@ -1,5 +1,5 @@
-import { onAbort } from "../../../../base/on-abort.js";
-import { refuse } from "../admin/refusal.js";
+import { onAbort } from "../../../../base/on-abort.ts";
+import { refuse } from "../admin/refusal.ts";
 
 export const OPEN = 0;
 export const CLOSE = -1;

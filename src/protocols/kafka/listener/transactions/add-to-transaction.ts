@@ -1,15 +1,15 @@
 /** The requests by which a producer names the participants of its transaction before it writes to them. */
-import { metadataBehind } from "../../../../base/refusals.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import type { AddOffsetsToTxnRequest, AddOffsetsToTxnResponse } from "../../protocol/generated/add-offsets-to-txn.js";
+import { metadataBehind } from "../../../../base/refusals.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { AddOffsetsToTxnRequest, AddOffsetsToTxnResponse } from "../../protocol/generated/add-offsets-to-txn.ts";
 import type {
   AddPartitionsToTxnRequest,
   AddPartitionsToTxnResponse,
-} from "../../protocol/generated/add-partitions-to-txn.js";
-import { kafkaCoordinatorOf } from "../../state/groups/kafka-groups-port.js";
-import type { KafkaCall } from "../server/api.js";
-import { lookUpPartitions } from "./look-up-partitions.js";
-import type { TransactionEdge } from "./transaction-edge.js";
+} from "../../protocol/generated/add-partitions-to-txn.ts";
+import { kafkaCoordinatorOf } from "../../state/groups/kafka-groups-port.ts";
+import type { KafkaCall } from "../server/api.ts";
+import { lookUpPartitions } from "./look-up-partitions.ts";
+import type { TransactionEdge } from "./transaction-edge.ts";
 
 /** Adds all partitions or none. */
 export function addPartitionsToTxn(

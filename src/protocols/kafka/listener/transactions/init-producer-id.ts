@@ -1,10 +1,10 @@
-import { QuireError } from "../../../../base/errors.js";
-import { transactionLimits } from "../../../../base/limits.js";
-import { COORDINATOR_PARTITIONS } from "../../../../base/topics/coordinator-topic.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import type { InitProducerIdRequest, InitProducerIdResponse } from "../../protocol/generated/init-producer-id.js";
-import type { KafkaCall } from "../server/api.js";
-import type { TransactionEdge } from "./transaction-edge.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { transactionLimits } from "../../../../base/limits.ts";
+import { COORDINATOR_PARTITIONS } from "../../../../base/topics/coordinator-topic.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { InitProducerIdRequest, InitProducerIdResponse } from "../../protocol/generated/init-producer-id.ts";
+import type { KafkaCall } from "../server/api.ts";
+import type { TransactionEdge } from "./transaction-edge.ts";
 
 const refused = (errorCode: number): InitProducerIdResponse => ({ errorCode, producerId: -1, producerEpoch: -1 });
 

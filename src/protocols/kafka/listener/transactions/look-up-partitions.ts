@@ -1,8 +1,8 @@
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { isInternalTopic } from "../../../../base/topics/coordinator-topic.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import type { KafkaCall } from "../server/api.js";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { isInternalTopic } from "../../../../base/topics/coordinator-topic.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { KafkaCall } from "../server/api.ts";
 
 /** Has one of its two fields. */
 interface Found {

@@ -1,9 +1,9 @@
-import { hasOtherOwner, transactionalOwner } from "../../../../base/access/producer-owner.js";
-import { QuireError } from "../../../../base/errors.js";
-import { transactionLimits } from "../../../../base/limits.js";
-import type { ProduceRequest, ProduceResult } from "../../../../core/broker/data-plane-port.js";
-import { describeId, idRefusal } from "../../../../core/broker/kafka-transactions/id-errors.js";
-import type { KafkaCall, KafkaEdge } from "../server/api.js";
+import { hasOtherOwner, transactionalOwner } from "../../../../base/access/producer-owner.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { transactionLimits } from "../../../../base/limits.ts";
+import type { ProduceRequest, ProduceResult } from "../../../../core/broker/data-plane-port.ts";
+import { describeId, idRefusal } from "../../../../core/broker/kafka-transactions/id-errors.ts";
+import type { KafkaCall, KafkaEdge } from "../server/api.ts";
 
 /** From this version of Produce on, clients send no AddPartitionsToTxn. */
 const ADDS_FROM = 12;

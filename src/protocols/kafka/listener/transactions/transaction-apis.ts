@@ -1,12 +1,12 @@
-import { AddOffsetsToTxn } from "../../protocol/generated/add-offsets-to-txn.js";
-import { AddPartitionsToTxn } from "../../protocol/generated/add-partitions-to-txn.js";
-import { EndTxn, type EndTxnRequest, type EndTxnResponse } from "../../protocol/generated/end-txn.js";
-import { InitProducerId } from "../../protocol/generated/init-producer-id.js";
-import { type KafkaCall, type KafkaEdge, type ServedApi, serve } from "../server/api.js";
-import { END_EPOCH_FROM } from "../server/api-table.js";
-import { addOffsetsToTxn, addPartitionsToTxn } from "./add-to-transaction.js";
-import { initProducerId } from "./init-producer-id.js";
-import { TransactionEdge } from "./transaction-edge.js";
+import { AddOffsetsToTxn } from "../../protocol/generated/add-offsets-to-txn.ts";
+import { AddPartitionsToTxn } from "../../protocol/generated/add-partitions-to-txn.ts";
+import { EndTxn, type EndTxnRequest, type EndTxnResponse } from "../../protocol/generated/end-txn.ts";
+import { InitProducerId } from "../../protocol/generated/init-producer-id.ts";
+import { type KafkaCall, type KafkaEdge, type ServedApi, serve } from "../server/api.ts";
+import { END_EPOCH_FROM } from "../server/api-table.ts";
+import { addOffsetsToTxn, addPartitionsToTxn } from "./add-to-transaction.ts";
+import { initProducerId } from "./init-producer-id.ts";
+import { TransactionEdge } from "./transaction-edge.ts";
 
 export function transactionApis(kafkaEdge: KafkaEdge): ServedApi[] {
   const edge = new TransactionEdge(kafkaEdge);

@@ -1,11 +1,11 @@
-import { partitionOfKey } from "../../../../base/algorithms/murmur2.js";
-import type { CallContext } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import { transactionLimits } from "../../../../base/limits.js";
-import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC } from "../../../../base/topics/coordinator-topic.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import { ensureCoordinators } from "../../../../server/routing/transactions/coordinators.js";
+import { partitionOfKey } from "../../../../base/algorithms/murmur2.ts";
+import type { CallContext } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { transactionLimits } from "../../../../base/limits.ts";
+import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC } from "../../../../base/topics/coordinator-topic.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import { ensureCoordinators } from "../../../../server/routing/transactions/coordinators.ts";
 
 /**
  * Returns the partition whose leader coordinates a transactional id. Creates the coordinators at their first use.

@@ -1,14 +1,14 @@
-import { transactionalOwner } from "../../../../base/access/producer-owner.js";
-import { QuireError, type Reason } from "../../../../base/errors.js";
-import type { KafkaCoordinator } from "../../../../core/broker/kafka-transactions/kafka-coordinator.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import type { ProducerIds } from "../../../../server/routing/producer-ids.js";
-import { ProducerIdRate } from "../../../../server/security/quotas/producer-id-rate.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import type { KafkaRouting } from "../../service/kafka-routing.js";
-import type { KafkaCall, KafkaEdge } from "../server/api.js";
-import { toErrorCode } from "../server/to-error-code.js";
-import { transactionCoordinatorOf } from "./transaction-coordinator.js";
+import { transactionalOwner } from "../../../../base/access/producer-owner.ts";
+import { QuireError, type Reason } from "../../../../base/errors.ts";
+import type { KafkaCoordinator } from "../../../../core/broker/kafka-transactions/kafka-coordinator.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import type { ProducerIds } from "../../../../server/routing/producer-ids.ts";
+import { ProducerIdRate } from "../../../../server/security/quotas/producer-id-rate.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { KafkaRouting } from "../../service/kafka-routing.ts";
+import type { KafkaCall, KafkaEdge } from "../server/api.ts";
+import { toErrorCode } from "../server/to-error-code.ts";
+import { transactionCoordinatorOf } from "./transaction-coordinator.ts";
 
 /** The errors that name a limit. The responses have no field for a text, so their messages go to the log. */
 const LOGGED: ReadonlySet<Reason> = new Set(["QUOTA_EXCEEDED", "INVALID_NAME", "INVALID_SETTING"]);

@@ -1,9 +1,9 @@
 /** Keeps the children of a growth from a group until it has passed the fences in their ancestors. */
-import { toRefusal } from "../../../../base/errors.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { ancestorsOf } from "../../../../base/topics/growth.js";
-import type { PartitionWait } from "../../../../base/topics/partition-wait.js";
-import type { ClusterView, TopicPartition } from "../../../../core/cluster/view.js";
+import { toRefusal } from "../../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { ancestorsOf } from "../../../../base/topics/growth.ts";
+import type { PartitionWait } from "../../../../base/topics/partition-wait.ts";
+import type { ClusterView, TopicPartition } from "../../../../core/cluster/view.ts";
 import {
   FetchProgress,
   type FetchProgressOptions,
@@ -11,9 +11,9 @@ import {
   type Reader,
   type Readers,
   UNKNOWN_MS_MAX,
-} from "./fetch-progress.js";
-import { partitionKey } from "./inspect-group.js";
-import type { OffsetToCommit } from "./kafka-groups-port.js";
+} from "./fetch-progress.ts";
+import { partitionKey } from "./inspect-group.ts";
+import type { OffsetToCommit } from "./kafka-groups-port.ts";
 
 /** Asks other brokers. No method rejects, and each ends within a few seconds. */
 export interface GrowthRequests extends Pick<FetchProgressOptions, "findFetches"> {

@@ -1,8 +1,8 @@
 /** Decides which offsets and groups have expired. Pure. */
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { GroupStep } from "./group-steps.js";
-import type { Membership } from "./membership.js";
-import { isHeld, type StoredGroup, type StoredOffset } from "./stored-group.js";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { GroupStep } from "./group-steps.ts";
+import type { Membership } from "./membership.ts";
+import { isHeld, type StoredGroup, type StoredOffset } from "./stored-group.ts";
 
 export interface ExpiryFacts {
   /** The earliest possible cluster time. */

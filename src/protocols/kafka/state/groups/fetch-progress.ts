@@ -2,10 +2,10 @@
  * Estimates how far a group has read a partition in which it has no committed offset. A fetch names no group, so a
  * member is recognized by its client id and host.
  */
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { Clock } from "../../../../base/ports.js";
-import type { ClusterView, TopicPartition } from "../../../../core/cluster/view.js";
-import { partitionKey } from "./inspect-group.js";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import type { ClusterView, TopicPartition } from "../../../../core/cluster/view.ts";
+import { partitionKey } from "./inspect-group.ts";
 
 export interface Client {
   readonly clientId: string;

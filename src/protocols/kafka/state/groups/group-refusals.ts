@@ -1,6 +1,6 @@
 /** The refusals that name a limit of a coordinator. */
-import { kafkaGroupLimits } from "../../../../base/limits.js";
-import type { Refusal } from "./kafka-groups-port.js";
+import { kafkaGroupLimits } from "../../../../base/limits.ts";
+import type { Refusal } from "./kafka-groups-port.ts";
 
 const REMEDY = "delete groups that are no longer used";
 

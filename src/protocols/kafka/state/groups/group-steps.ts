@@ -1,7 +1,7 @@
 /** The steps in an entry of kind `kafkaGroupSteps`: a version byte, and a list of steps as JSON. */
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { TransactionId } from "../../../../base/transaction-id.js";
-import type { GroupType, OffsetToCommit } from "./kafka-groups-port.js";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { TransactionId } from "../../../../base/transaction-id.ts";
+import type { GroupType, OffsetToCommit } from "./kafka-groups-port.ts";
 
 /** A change of the stored members of a group. Each type of group defines the JSON of `head` and of its members. */
 export interface MembersChange {

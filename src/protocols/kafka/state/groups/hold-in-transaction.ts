@@ -1,8 +1,8 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { KafkaWriter } from "../../../../core/broker/kafka-transactions/id-steps.js";
-import type { LocalTransactions } from "../../../../core/broker/transactions/local-transactions.js";
-import type { KafkaGroupCoordinator } from "./kafka-group-coordinator.js";
-import type { Committer, OffsetToCommit, Refusal } from "./kafka-groups-port.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { KafkaWriter } from "../../../../core/broker/kafka-transactions/id-steps.ts";
+import type { LocalTransactions } from "../../../../core/broker/transactions/local-transactions.ts";
+import type { KafkaGroupCoordinator } from "./kafka-group-coordinator.ts";
+import type { Committer, OffsetToCommit, Refusal } from "./kafka-groups-port.ts";
 
 export interface OffsetsToHold {
   readonly producer: KafkaWriter;

@@ -1,10 +1,10 @@
 /** Describes Kafka's groups for operators and statistics, as plain data. */
 
-import { RisingRate } from "../../../../core/broker/group-offsets/rising-rate.js";
-import type { ClusterView, TopicPartition } from "../../../../core/cluster/view.js";
-import type { KafkaGroupCoordinator } from "./kafka-group-coordinator.js";
-import type { KafkaGroupDescription } from "./kafka-groups-port.js";
-import type { StoredGroup, StoredOffset } from "./stored-group.js";
+import { RisingRate } from "../../../../core/broker/group-offsets/rising-rate.ts";
+import type { ClusterView, TopicPartition } from "../../../../core/cluster/view.ts";
+import type { KafkaGroupCoordinator } from "./kafka-group-coordinator.ts";
+import type { KafkaGroupDescription } from "./kafka-groups-port.ts";
+import type { StoredGroup, StoredOffset } from "./stored-group.ts";
 
 export interface OffsetProgress extends TopicPartition {
   readonly offset: number;

@@ -1,22 +1,22 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { kafkaGroupLimits } from "../../../../base/limits.js";
-import { EntryKind } from "../../../../base/records/entry-kind.js";
-import { leaderUnknown } from "../../../../base/refusals.js";
-import type { TransactionId } from "../../../../base/transaction-id.js";
-import type { LeaderServices } from "../../../../core/broker/leader-services.js";
-import { confirm } from "../../../../core/broker/partition/confirm-read.js";
-import type { ModuleStates } from "../../../../core/broker/partition/partition-module.js";
-import { RequestedSteps } from "../../../../core/broker/partition/requested-steps.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import type { Leadership, Replica } from "../../../../core/replica/replica-ports.js";
-import { ChildWaits, type GrowthRequests, PROVISIONAL } from "./child-waits.js";
-import { ClassicMembership } from "./classic/classic-membership.js";
-import { ConsumerMembership } from "./consumer/consumer-membership.js";
-import { expirySteps } from "./expiry-steps.js";
-import { checkGroupId, memoryFull, stepTooLarge, storeFull, tooManyGroups } from "./group-refusals.js";
-import type { GroupStep, GroupStepResult, MembersChange } from "./group-steps.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { kafkaGroupLimits } from "../../../../base/limits.ts";
+import { EntryKind } from "../../../../base/records/entry-kind.ts";
+import { leaderUnknown } from "../../../../base/refusals.ts";
+import type { TransactionId } from "../../../../base/transaction-id.ts";
+import type { LeaderServices } from "../../../../core/broker/leader-services.ts";
+import { confirm } from "../../../../core/broker/partition/confirm-read.ts";
+import type { ModuleStates } from "../../../../core/broker/partition/partition-module.ts";
+import { RequestedSteps } from "../../../../core/broker/partition/requested-steps.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import type { Leadership, Replica } from "../../../../core/replica/replica-ports.ts";
+import { ChildWaits, type GrowthRequests, PROVISIONAL } from "./child-waits.ts";
+import { ClassicMembership } from "./classic/classic-membership.ts";
+import { ConsumerMembership } from "./consumer/consumer-membership.ts";
+import { expirySteps } from "./expiry-steps.ts";
+import { checkGroupId, memoryFull, stepTooLarge, storeFull, tooManyGroups } from "./group-refusals.ts";
+import type { GroupStep, GroupStepResult, MembersChange } from "./group-steps.ts";
 import type {
   Committer,
   GroupType,
@@ -26,10 +26,10 @@ import type {
   KafkaGroupSummary,
   OffsetToCommit,
   Refusal,
-} from "./kafka-groups-port.js";
-import type { Membership, MembershipClass, MembershipHost } from "./membership.js";
-import { offsetBytes } from "./stored-group.js";
-import { StoredGroups } from "./stored-groups.js";
+} from "./kafka-groups-port.ts";
+import type { Membership, MembershipClass, MembershipHost } from "./membership.ts";
+import { offsetBytes } from "./stored-group.ts";
+import { StoredGroups } from "./stored-groups.ts";
 
 export interface KafkaGroupServices extends LeaderServices {
   readonly settings: KafkaGroupSettings;

@@ -1,6 +1,6 @@
-import { EntryKind } from "../../../../base/records/entry-kind.js";
-import type { PartitionModule } from "../../../../core/broker/partition/partition-module.js";
-import { StoredGroups } from "./stored-groups.js";
+import { EntryKind } from "../../../../base/records/entry-kind.ts";
+import type { PartitionModule } from "../../../../core/broker/partition/partition-module.ts";
+import { StoredGroups } from "./stored-groups.ts";
 
 /** `LocalKafkaGroups` manages the partitions that this broker leads. */
 export const kafkaGroupsModule: PartitionModule = {

@@ -1,9 +1,9 @@
 /** The plain data that edges exchange with the coordinators of Kafka's groups. */
 
-import { partitionOfKey } from "../../../../base/algorithms/murmur2.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../../base/topics/coordinator-topic.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
+import { partitionOfKey } from "../../../../base/algorithms/murmur2.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../../base/topics/coordinator-topic.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
 
 /** Returns the partition whose leader coordinates a group. */
 export const kafkaCoordinatorOf = (groupId: string): TopicPartition => ({

@@ -1,14 +1,14 @@
-import { assert } from "../../../../base/assert.js";
-import { QuireError } from "../../../../base/errors.js";
-import { onAbort } from "../../../../base/on-abort.js";
-import type { Timer } from "../../../../base/ports.js";
-import { KAFKA_GROUPS_TOPIC } from "../../../../base/topics/coordinator-topic.js";
-import type { LeaderPart, LeaderParts } from "../../../../core/broker/partition/leader-parts.js";
-import { PartitionState } from "../../../../core/broker/partition/partition-state.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import type { Replica } from "../../../../core/replica/replica-ports.js";
-import { KafkaGroupCoordinator, type KafkaGroupServices } from "./kafka-group-coordinator.js";
-import { kafkaCoordinatorOf } from "./kafka-groups-port.js";
+import { assert } from "../../../../base/assert.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { onAbort } from "../../../../base/on-abort.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import { KAFKA_GROUPS_TOPIC } from "../../../../base/topics/coordinator-topic.ts";
+import type { LeaderPart, LeaderParts } from "../../../../core/broker/partition/leader-parts.ts";
+import { PartitionState } from "../../../../core/broker/partition/partition-state.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import type { Replica } from "../../../../core/replica/replica-ports.ts";
+import { KafkaGroupCoordinator, type KafkaGroupServices } from "./kafka-group-coordinator.ts";
+import { kafkaCoordinatorOf } from "./kafka-groups-port.ts";
 
 /** The longest time between two searches for expired offsets. */
 const EXPIRY_MS_MAX = 60_000;

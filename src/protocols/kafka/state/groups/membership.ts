@@ -3,12 +3,12 @@
  * coordinator, whatever its protocol is.
  */
 
-import type { Clock, Logger, Random } from "../../../../base/ports.js";
-import type { Lane } from "../../../../base/scheduler/scheduler.js";
-import type { ClusterView } from "../../../../core/cluster/view.js";
-import type { ChildWaits } from "./child-waits.js";
-import type { Readers } from "./fetch-progress.js";
-import type { MembersChange } from "./group-steps.js";
+import type { Clock, Logger, Random } from "../../../../base/ports.ts";
+import type { Lane } from "../../../../base/scheduler/scheduler.ts";
+import type { ClusterView } from "../../../../core/cluster/view.ts";
+import type { ChildWaits } from "./child-waits.ts";
+import type { Readers } from "./fetch-progress.ts";
+import type { MembersChange } from "./group-steps.ts";
 import type {
   Committer,
   GroupType,
@@ -16,8 +16,8 @@ import type {
   KafkaGroupSettings,
   KafkaGroupState,
   Refusal,
-} from "./kafka-groups-port.js";
-import type { StoredMembership } from "./stored-group.js";
+} from "./kafka-groups-port.ts";
+import type { StoredMembership } from "./stored-group.ts";
 
 /** The members of one group, in the memory of its coordinator during one term. */
 export interface Membership extends Readers {

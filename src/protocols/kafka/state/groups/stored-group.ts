@@ -1,6 +1,6 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { GroupType, OffsetToCommit } from "./kafka-groups-port.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { GroupType, OffsetToCommit } from "./kafka-groups-port.ts";
 
 export interface StoredOffset extends OffsetToCommit {
   readonly committedMs: number;

@@ -1,18 +1,18 @@
-import { parseJsonInSlices } from "../../../../base/algorithms/parse-json-in-slices.js";
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import type { LogIndex, ReplicaSetId } from "../../../../base/ids.js";
-import { KIB, kafkaGroupLimits } from "../../../../base/limits.js";
-import type { Frame } from "../../../../base/records/frame.js";
-import { finish, type Sliced, visitEach } from "../../../../base/scheduler/sliced.js";
-import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
-import { corruptEntry, readEntrySteps } from "../../../../core/broker/formats/corrupt-entry.js";
-import { checkVersion } from "../../../../core/broker/formats/job-index.js";
+import { parseJsonInSlices } from "../../../../base/algorithms/parse-json-in-slices.ts";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import type { LogIndex, ReplicaSetId } from "../../../../base/ids.ts";
+import { KIB, kafkaGroupLimits } from "../../../../base/limits.ts";
+import type { Frame } from "../../../../base/records/frame.ts";
+import { finish, type Sliced, visitEach } from "../../../../base/scheduler/sliced.ts";
+import { type TransactionId, transactionName } from "../../../../base/transaction-id.ts";
+import { corruptEntry, readEntrySteps } from "../../../../core/broker/formats/corrupt-entry.ts";
+import { checkVersion } from "../../../../core/broker/formats/job-index.ts";
 import {
   CoordinatedOffsets,
   type GroupOffsetList,
-} from "../../../../core/broker/transactions/participant/coordinated-offsets.js";
-import { jsonInSlices, SavedRows, type Saving } from "../../../../core/cluster/metadata/saved-rows.js";
-import type { GroupStep, GroupStepResult } from "./group-steps.js";
+} from "../../../../core/broker/transactions/participant/coordinated-offsets.ts";
+import { jsonInSlices, SavedRows, type Saving } from "../../../../core/cluster/metadata/saved-rows.ts";
+import type { GroupStep, GroupStepResult } from "./group-steps.ts";
 import {
   copyOf,
   fromRow,
@@ -27,7 +27,7 @@ import {
   type StoredOffset,
   textBytes,
   toRow,
-} from "./stored-group.js";
+} from "./stored-group.ts";
 
 type Step<Kind extends GroupStep["kind"]> = GroupStep & { readonly kind: Kind };
 

@@ -1,11 +1,11 @@
-import type { AccessRule } from "../../../../base/access/access.js";
-import { groupBy } from "../../../../base/algorithms/group-by.js";
-import type { SourceRules } from "../../../../tools/mirror/mirror-source.js";
-import { type Acl, AclProblem, PermissionType, partsOf, ruleOf } from "../../model/acl.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import { DescribeAclsClient } from "../wire-client/generated/describe-acls.js";
-import type { KafkaCluster } from "../wire-client/kafka-cluster.js";
-import { succeeded } from "../wire-client/kafka-error.js";
+import type { AccessRule } from "../../../../base/access/access.ts";
+import { groupBy } from "../../../../base/algorithms/group-by.ts";
+import type { SourceRules } from "../../../../tools/mirror/mirror-source.ts";
+import { type Acl, AclProblem, PermissionType, partsOf, ruleOf } from "../../model/acl.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { DescribeAclsClient } from "../wire-client/generated/describe-acls.ts";
+import type { KafkaCluster } from "../wire-client/kafka-cluster.ts";
+import { succeeded } from "../wire-client/kafka-error.ts";
 
 /** The number 1 means "any" in each of these fields. */
 const ALL_ACLS = {

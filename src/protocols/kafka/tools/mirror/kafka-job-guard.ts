@@ -1,9 +1,9 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { SourceTopic } from "../../../../tools/mirror/mirror-source.js";
-import { ApiVersionsClient } from "../wire-client/generated/api-versions.js";
-import { fetchGroupOffsets, listGroups } from "../wire-client/group-offsets.js";
-import type { KafkaCluster } from "../wire-client/kafka-cluster.js";
-import type { PartitionOffsets } from "../wire-client/partition-offsets.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { SourceTopic } from "../../../../tools/mirror/mirror-source.ts";
+import { ApiVersionsClient } from "../wire-client/generated/api-versions.ts";
+import { fetchGroupOffsets, listGroups } from "../wire-client/group-offsets.ts";
+import type { KafkaCluster } from "../wire-client/kafka-cluster.ts";
+import type { PartitionOffsets } from "../wire-client/partition-offsets.ts";
 
 const SOFTWARE = { clientSoftwareName: "quire-mirror", clientSoftwareVersion: "1" };
 

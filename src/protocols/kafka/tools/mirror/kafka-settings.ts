@@ -1,11 +1,11 @@
 /** Translates the settings of a Kafka topic that decide which records it keeps, and their timestamps. */
 
-import { limits } from "../../../../base/limits.js";
-import { KafkaBatchAt } from "../../../../base/records/kafka-batch.js";
-import { type NumberBounds, nearest } from "../../../../base/topics/number-bounds.js";
-import { topicBounds } from "../../../../base/topics/topic-settings.js";
-import type { TopicSettings } from "../../../../client/index.js";
-import type { TopicConfigs } from "../wire-client/topic-configs.js";
+import { limits } from "../../../../base/limits.ts";
+import { KafkaBatchAt } from "../../../../base/records/kafka-batch.ts";
+import { type NumberBounds, nearest } from "../../../../base/topics/number-bounds.ts";
+import { topicBounds } from "../../../../base/topics/topic-settings.ts";
+import type { TopicSettings } from "../../../../client/index.ts";
+import type { TopicConfigs } from "../wire-client/topic-configs.ts";
 
 export const COPIED_CONFIGS = [
   "cleanup.policy",

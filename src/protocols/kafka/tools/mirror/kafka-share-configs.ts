@@ -1,11 +1,11 @@
-import { QuireError } from "../../../../base/errors.js";
-import { SHARE_CONFIGS } from "../../../../base/queues/share-configs.js";
-import type { ShareGroupConfigs } from "../../../../client/backup/backup-calls.js";
-import { ListConfigResourcesClient } from "../wire-client/generated/list-config-resources.js";
-import { listGroups } from "../wire-client/group-offsets.js";
-import type { KafkaCluster } from "../wire-client/kafka-cluster.js";
-import { succeeded } from "../wire-client/kafka-error.js";
-import { ownConfigs, RESOURCES } from "../wire-client/topic-configs.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { SHARE_CONFIGS } from "../../../../base/queues/share-configs.ts";
+import type { ShareGroupConfigs } from "../../../../client/backup/backup-calls.ts";
+import { ListConfigResourcesClient } from "../wire-client/generated/list-config-resources.ts";
+import { listGroups } from "../wire-client/group-offsets.ts";
+import type { KafkaCluster } from "../wire-client/kafka-cluster.ts";
+import { succeeded } from "../wire-client/kafka-error.ts";
+import { ownConfigs, RESOURCES } from "../wire-client/topic-configs.ts";
 
 /**
  * Reads the configurations of a Kafka cluster's groups. `unusable` has those that cannot be read, or that Quire does

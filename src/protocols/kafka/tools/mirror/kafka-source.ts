@@ -1,19 +1,19 @@
 import { createHash } from "node:crypto";
-import { QuireError } from "../../../../base/errors.js";
-import { limits } from "../../../../base/limits.js";
-import type { MirroredGroups, MirrorSource, SourceTopic } from "../../../../tools/mirror/mirror-source.js";
-import { ZERO_UUID } from "../../protocol/empty-values.js";
-import type { MetadataResponseTopic } from "../wire-client/generated/metadata.js";
-import { commitGroupOffsets, fetchGroupOffsets, listGroups } from "../wire-client/group-offsets.js";
-import type { KafkaCluster } from "../wire-client/kafka-cluster.js";
-import { errorOf } from "../wire-client/kafka-error.js";
-import { PartitionReader } from "../wire-client/partition-reader.js";
-import { type TopicConfigs, topicConfigs } from "../wire-client/topic-configs.js";
-import { listAcls, rulesOfAcls } from "./kafka-acls.js";
-import { jobsRefusal, KafkaJobGuard } from "./kafka-job-guard.js";
-import { COPIED_CONFIGS, settingsOfKafkaTopic } from "./kafka-settings.js";
-import { kafkaShareConfigs } from "./kafka-share-configs.js";
-import { leftInKafka } from "./left-in-kafka.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { limits } from "../../../../base/limits.ts";
+import type { MirroredGroups, MirrorSource, SourceTopic } from "../../../../tools/mirror/mirror-source.ts";
+import { ZERO_UUID } from "../../protocol/empty-values.ts";
+import type { MetadataResponseTopic } from "../wire-client/generated/metadata.ts";
+import { commitGroupOffsets, fetchGroupOffsets, listGroups } from "../wire-client/group-offsets.ts";
+import type { KafkaCluster } from "../wire-client/kafka-cluster.ts";
+import { errorOf } from "../wire-client/kafka-error.ts";
+import { PartitionReader } from "../wire-client/partition-reader.ts";
+import { type TopicConfigs, topicConfigs } from "../wire-client/topic-configs.ts";
+import { listAcls, rulesOfAcls } from "./kafka-acls.ts";
+import { jobsRefusal, KafkaJobGuard } from "./kafka-job-guard.ts";
+import { COPIED_CONFIGS, settingsOfKafkaTopic } from "./kafka-settings.ts";
+import { kafkaShareConfigs } from "./kafka-share-configs.ts";
+import { leftInKafka } from "./left-in-kafka.ts";
 
 /**
  * Before version 2.8, Kafka has no topic ids. The id of such a topic is made from its name, and begins with this text.

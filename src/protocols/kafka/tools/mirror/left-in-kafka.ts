@@ -1,18 +1,18 @@
-import { QuireError } from "../../../../base/errors.js";
-import { namedThings } from "../../../../base/text/named-things.js";
-import type { TopicChoice } from "../../../../tools/mirror/topic-choice.js";
-import { findLeftOut } from "../../../../tools/state-kinds/searches.js";
-import { DescribeClientQuotasClient } from "../wire-client/generated/describe-client-quotas.js";
-import { DescribeUserScramCredentialsClient } from "../wire-client/generated/describe-user-scram-credentials.js";
-import { ListTransactionsClient } from "../wire-client/generated/list-transactions.js";
-import { listGroups } from "../wire-client/group-offsets.js";
-import type { KafkaCluster } from "../wire-client/kafka-cluster.js";
-import { succeeded } from "../wire-client/kafka-error.js";
-import { brokerConfigs, ownConfigs } from "../wire-client/topic-configs.js";
-import { listAcls } from "./kafka-acls.js";
-import { isQuire } from "./kafka-job-guard.js";
-import { COPIED_CONFIGS } from "./kafka-settings.js";
-import { kafkaShareConfigs } from "./kafka-share-configs.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { namedThings } from "../../../../base/text/named-things.ts";
+import type { TopicChoice } from "../../../../tools/mirror/topic-choice.ts";
+import { findLeftOut } from "../../../../tools/state-kinds/searches.ts";
+import { DescribeClientQuotasClient } from "../wire-client/generated/describe-client-quotas.ts";
+import { DescribeUserScramCredentialsClient } from "../wire-client/generated/describe-user-scram-credentials.ts";
+import { ListTransactionsClient } from "../wire-client/generated/list-transactions.ts";
+import { listGroups } from "../wire-client/group-offsets.ts";
+import type { KafkaCluster } from "../wire-client/kafka-cluster.ts";
+import { succeeded } from "../wire-client/kafka-error.ts";
+import { brokerConfigs, ownConfigs } from "../wire-client/topic-configs.ts";
+import { listAcls } from "./kafka-acls.ts";
+import { isQuire } from "./kafka-job-guard.ts";
+import { COPIED_CONFIGS } from "./kafka-settings.ts";
+import { kafkaShareConfigs } from "./kafka-share-configs.ts";
 
 const QUIRE_SOURCE =
   "delays, priorities and all other job options, queue groups, Quire's consumer groups and schedules, " +

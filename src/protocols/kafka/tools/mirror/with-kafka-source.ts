@@ -1,16 +1,16 @@
 /** Connects a mirror to a Kafka cluster as its source, and to the Kafka listeners of its target. */
-import { addressProblem } from "../../../../base/address.js";
-import { QuireError } from "../../../../base/errors.js";
-import { onAbort } from "../../../../base/on-abort.js";
-import { holdProcess, systemClock } from "../../../../base/system-ports.js";
-import type { ChosenCluster } from "../../../../cli/access/choose-cluster.js";
-import type { Quire } from "../../../../client/index.js";
-import { type Side, sideError } from "../../../../tools/mirror/mirror-context.js";
-import type { MirrorSource } from "../../../../tools/mirror/mirror-source.js";
-import type { KafkaAccess } from "../wire-client/kafka-brokers.js";
-import { KafkaCluster } from "../wire-client/kafka-cluster.js";
-import type { SaslLogin } from "../wire-client/sasl-login.js";
-import { kafkaSource } from "./kafka-source.js";
+import { addressProblem } from "../../../../base/address.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { onAbort } from "../../../../base/on-abort.ts";
+import { holdProcess, systemClock } from "../../../../base/system-ports.ts";
+import type { ChosenCluster } from "../../../../cli/access/choose-cluster.ts";
+import type { Quire } from "../../../../client/index.ts";
+import { type Side, sideError } from "../../../../tools/mirror/mirror-context.ts";
+import type { MirrorSource } from "../../../../tools/mirror/mirror-source.ts";
+import type { KafkaAccess } from "../wire-client/kafka-brokers.ts";
+import { KafkaCluster } from "../wire-client/kafka-cluster.ts";
+import type { SaslLogin } from "../wire-client/sasl-login.ts";
+import { kafkaSource } from "./kafka-source.ts";
 
 export interface KafkaSides {
   readonly source: ChosenCluster;

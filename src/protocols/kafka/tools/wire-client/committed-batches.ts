@@ -1,15 +1,15 @@
 /** Finds the batches in a Fetch response that a consumer with `read_committed` passes to its program. */
-import { QuireError } from "../../../../base/errors.js";
+import { QuireError } from "../../../../base/errors.ts";
 import {
   KafkaBatchAt as At,
   KAFKA_MAGIC,
   KafkaAttribute,
   kafkaAttributesOf,
   readInt64BE,
-} from "../../../../base/records/kafka-batch.js";
-import { crc32c } from "../../../../wire/kafka-batches/crc32c.js";
-import { KafkaCursor } from "../../../../wire/kafka-batches/kafka-cursor.js";
-import type { AbortedTransaction } from "./generated/fetch.js";
+} from "../../../../base/records/kafka-batch.ts";
+import { crc32c } from "../../../../wire/kafka-batches/crc32c.ts";
+import { KafkaCursor } from "../../../../wire/kafka-batches/kafka-cursor.ts";
+import type { AbortedTransaction } from "./generated/fetch.ts";
 
 export interface FetchedBatch {
   /** The offset after the batch. Compaction may have removed its last records. */

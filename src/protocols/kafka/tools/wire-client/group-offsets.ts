@@ -1,11 +1,11 @@
 /** Reads and sets the committed offsets of groups, as Kafka's tools do: without joining. */
-import { NATIVE_OFFSET_METADATA } from "../../protocol/native-offset-metadata.js";
-import { FindCoordinatorClient } from "./generated/find-coordinator.js";
-import { ListGroupsClient } from "./generated/list-groups.js";
-import { OffsetCommitClient } from "./generated/offset-commit.js";
-import { OffsetFetchClient } from "./generated/offset-fetch.js";
-import { addressOf, type KafkaCluster, type KafkaPartition } from "./kafka-cluster.js";
-import { succeeded } from "./kafka-error.js";
+import { NATIVE_OFFSET_METADATA } from "../../protocol/native-offset-metadata.ts";
+import { FindCoordinatorClient } from "./generated/find-coordinator.ts";
+import { ListGroupsClient } from "./generated/list-groups.ts";
+import { OffsetCommitClient } from "./generated/offset-commit.ts";
+import { OffsetFetchClient } from "./generated/offset-fetch.ts";
+import { addressOf, type KafkaCluster, type KafkaPartition } from "./kafka-cluster.ts";
+import { succeeded } from "./kafka-error.ts";
 
 export interface GroupOffset extends KafkaPartition {
   readonly offset: number;

@@ -1,13 +1,13 @@
 import { isIP } from "node:net";
 import { type ConnectionOptions, checkServerIdentity } from "node:tls";
-import { QuireError } from "../../../../base/errors.js";
-import type { Clock } from "../../../../base/ports.js";
-import { type ClientTls, loadClientTls } from "../../../../wire/channel/client-tls.js";
-import type { ClientCodec } from "../../protocol/api-codec.js";
-import { type ApiVersion, ApiVersionsClient } from "./generated/api-versions.js";
-import { KafkaConnection, type KafkaConnectionOptions } from "./kafka-connection.js";
-import { succeeded } from "./kafka-error.js";
-import { type SaslLogin, saslLogin } from "./sasl-login.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import { type ClientTls, loadClientTls } from "../../../../wire/channel/client-tls.ts";
+import type { ClientCodec } from "../../protocol/api-codec.ts";
+import { type ApiVersion, ApiVersionsClient } from "./generated/api-versions.ts";
+import { KafkaConnection, type KafkaConnectionOptions } from "./kafka-connection.ts";
+import { succeeded } from "./kafka-error.ts";
+import { type SaslLogin, saslLogin } from "./sasl-login.ts";
 
 /** Checks a certificate against this name. RFC 6066 allows no IP address as a server name, and Node 26 throws. */
 const expecting = (name: string): ConnectionOptions =>

@@ -1,8 +1,8 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { Clock } from "../../../../base/ports.js";
-import { delay } from "../../../../base/waiting.js";
-import { MetadataClient, type MetadataResponse, type MetadataResponseTopic } from "./generated/metadata.js";
-import { type KafkaAccess, KafkaBrokers } from "./kafka-brokers.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import { delay } from "../../../../base/waiting.ts";
+import { MetadataClient, type MetadataResponse, type MetadataResponseTopic } from "./generated/metadata.ts";
+import { type KafkaAccess, KafkaBrokers } from "./kafka-brokers.ts";
 
 export interface KafkaPartition {
   readonly topic: string;

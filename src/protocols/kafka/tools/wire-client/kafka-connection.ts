@@ -1,16 +1,16 @@
 import { connect as connectTcp, isIP, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
-import { addressProblem, splitAddress } from "../../../../base/address.js";
-import { QuireError } from "../../../../base/errors.js";
-import { onAbort } from "../../../../base/on-abort.js";
-import type { Clock, Timer } from "../../../../base/ports.js";
-import { systemClock } from "../../../../base/system-ports.js";
-import { explainTlsError } from "../../../../wire/channel/tls-failure.js";
-import type { ClientCodec } from "../../protocol/api-codec.js";
-import { encodeRequest, LENGTH_BYTES, readResponseBody } from "../../protocol/headers.js";
-import { MalformedMessageError } from "../../protocol/malformed-message-error.js";
-import { KafkaReader } from "../../protocol/reader.js";
+import { addressProblem, splitAddress } from "../../../../base/address.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { onAbort } from "../../../../base/on-abort.ts";
+import type { Clock, Timer } from "../../../../base/ports.ts";
+import { systemClock } from "../../../../base/system-ports.ts";
+import { explainTlsError } from "../../../../wire/channel/tls-failure.ts";
+import type { ClientCodec } from "../../protocol/api-codec.ts";
+import { encodeRequest, LENGTH_BYTES, readResponseBody } from "../../protocol/headers.ts";
+import { MalformedMessageError } from "../../protocol/malformed-message-error.ts";
+import { KafkaReader } from "../../protocol/reader.ts";
 
 const RESPONSE_BYTES_MAX = 128 * 1024 * 1024;
 /** Metadata has about ten elements for each partition of the cluster. */

@@ -1,5 +1,5 @@
-import { QuireError, type Reason } from "../../../../base/errors.js";
-import { ErrorCode, errorNameOf } from "../../protocol/error-codes.js";
+import { QuireError, type Reason } from "../../../../base/errors.ts";
+import { ErrorCode, errorNameOf } from "../../protocol/error-codes.ts";
 
 /** The errors after which a request is repeated, with new metadata. */
 const PASSING: readonly number[] = [

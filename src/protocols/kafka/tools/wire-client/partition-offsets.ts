@@ -1,6 +1,6 @@
-import { ListOffsetsClient, type ListOffsetsPartitionResponse } from "./generated/list-offsets.js";
-import type { KafkaCluster, KafkaPartition } from "./kafka-cluster.js";
-import { succeeded } from "./kafka-error.js";
+import { ListOffsetsClient, type ListOffsetsPartitionResponse } from "./generated/list-offsets.ts";
+import type { KafkaCluster, KafkaPartition } from "./kafka-cluster.ts";
+import { succeeded } from "./kafka-error.ts";
 
 const QUERIES = {
   /** The log start offset. */

@@ -1,14 +1,14 @@
-import { QuireError } from "../../../../base/errors.js";
-import { type CopiedBatch, copyLimits } from "../../../../base/records/copied-batch.js";
-import { DUE_ONLY_RACK } from "../../protocol/due-only-rack.js";
-import { ZERO_UUID } from "../../protocol/empty-values.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import { committedBatches } from "./committed-batches.js";
-import { FetchClient, type PartitionData } from "./generated/fetch.js";
-import type { KafkaCluster, KafkaPartition } from "./kafka-cluster.js";
-import { succeeded } from "./kafka-error.js";
-import { PartitionOffsets } from "./partition-offsets.js";
-import { toCopiedBatches } from "./to-copied-batches.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { type CopiedBatch, copyLimits } from "../../../../base/records/copied-batch.ts";
+import { DUE_ONLY_RACK } from "../../protocol/due-only-rack.ts";
+import { ZERO_UUID } from "../../protocol/empty-values.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { committedBatches } from "./committed-batches.ts";
+import { FetchClient, type PartitionData } from "./generated/fetch.ts";
+import type { KafkaCluster, KafkaPartition } from "./kafka-cluster.ts";
+import { succeeded } from "./kafka-error.ts";
+import { PartitionOffsets } from "./partition-offsets.ts";
+import { toCopiedBatches } from "./to-copied-batches.ts";
 
 export interface ReadPartition extends KafkaPartition {
   /** With an id, a broker from Kafka 3.1 on does not return the records of a later topic with the same name. */

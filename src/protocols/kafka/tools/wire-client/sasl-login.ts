@@ -4,13 +4,13 @@
  */
 import { createHash, createHmac, pbkdf2 } from "node:crypto";
 import { promisify } from "node:util";
-import { QuireError } from "../../../../base/errors.js";
-import { secretBytes } from "../../../../base/system-ports.js";
-import { ErrorCode } from "../../protocol/error-codes.js";
-import { SaslAuthenticateClient } from "./generated/sasl-authenticate.js";
-import { SaslHandshakeClient } from "./generated/sasl-handshake.js";
-import type { KafkaConnection } from "./kafka-connection.js";
-import { succeeded } from "./kafka-error.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { secretBytes } from "../../../../base/system-ports.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { SaslAuthenticateClient } from "./generated/sasl-authenticate.ts";
+import { SaslHandshakeClient } from "./generated/sasl-handshake.ts";
+import type { KafkaConnection } from "./kafka-connection.ts";
+import { succeeded } from "./kafka-error.ts";
 
 export interface SaslLogin {
   readonly mechanism: "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512";

@@ -5,22 +5,22 @@
  * which mean nothing in another cluster.
  */
 
-import { crc32 } from "../../../../base/algorithms/crc32.js";
-import { QuireError } from "../../../../base/errors.js";
-import { type CopiedBatch, copyLimits } from "../../../../base/records/copied-batch.js";
+import { crc32 } from "../../../../base/algorithms/crc32.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { type CopiedBatch, copyLimits } from "../../../../base/records/copied-batch.ts";
 import {
   KafkaBatchAt as At,
   KafkaCompression,
   kafkaCompressionOf,
   readInt64BE,
-} from "../../../../base/records/kafka-batch.js";
-import { Compression } from "../../../../base/records/record-batch.js";
-import { loadCodec } from "../../../../wire/compression/codecs.js";
-import { uncompressKafkaRecords } from "../../../../wire/compression/uncompress-kafka-records.js";
-import { GrowingBytes, signedSize } from "../../../../wire/kafka-batches/growing-bytes.js";
-import { KafkaCursor } from "../../../../wire/kafka-batches/kafka-cursor.js";
-import { plainKafkaToRecords } from "../../../../wire/kafka-batches/kafka-to-records.js";
-import { NO_BYTES } from "../../protocol/empty-values.js";
+} from "../../../../base/records/kafka-batch.ts";
+import { Compression } from "../../../../base/records/record-batch.ts";
+import { loadCodec } from "../../../../wire/compression/codecs.ts";
+import { uncompressKafkaRecords } from "../../../../wire/compression/uncompress-kafka-records.ts";
+import { GrowingBytes, signedSize } from "../../../../wire/kafka-batches/growing-bytes.ts";
+import { KafkaCursor } from "../../../../wire/kafka-batches/kafka-cursor.ts";
+import { plainKafkaToRecords } from "../../../../wire/kafka-batches/kafka-to-records.ts";
+import { NO_BYTES } from "../../protocol/empty-values.ts";
 
 /** Half of what a batch may have, because the conversion can make records larger. */
 const RUN_BYTES_MAX = copyLimits.readBytes / 2;

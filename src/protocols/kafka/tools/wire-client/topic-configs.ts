@@ -1,8 +1,8 @@
-import type { QuireError } from "../../../../base/errors.js";
-import { DescribeConfigsClient, type DescribeConfigsResourceResult } from "./generated/describe-configs.js";
-import { MetadataClient } from "./generated/metadata.js";
-import { addressOf, type KafkaCluster } from "./kafka-cluster.js";
-import { errorOf, succeeded } from "./kafka-error.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import { DescribeConfigsClient, type DescribeConfigsResourceResult } from "./generated/describe-configs.ts";
+import { MetadataClient } from "./generated/metadata.ts";
+import { addressOf, type KafkaCluster } from "./kafka-cluster.ts";
+import { errorOf, succeeded } from "./kafka-error.ts";
 
 /** The numbers of the protocol: the type of a resource, and the source of a value that was set on it. */
 export const RESOURCES = {

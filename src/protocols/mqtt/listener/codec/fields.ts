@@ -1,7 +1,7 @@
 /** The data types of packets. */
 import { isUtf8 } from "node:buffer";
-import { malformed } from "../reason-codes.js";
-import { NO_BYTES } from "./packets.js";
+import { malformed } from "../reason-codes.ts";
+import { NO_BYTES } from "./packets.ts";
 
 export const hex = (byte: number): string => `0x${byte.toString(16).padStart(2, "0")}`;
 

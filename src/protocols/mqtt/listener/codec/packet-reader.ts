@@ -1,8 +1,8 @@
-import { ownBuffer, ownCopy } from "../../../../base/own-buffer.js";
-import { Code, MqttRefusal, malformed } from "../reason-codes.js";
-import { FieldReader, hex, varintBytes } from "./fields.js";
-import { type ClientPacket, type Dialect, Head, NO_BYTES, type Version } from "./packets.js";
-import { readConnect, readDialect, readPacket } from "./read-packet.js";
+import { ownBuffer, ownCopy } from "../../../../base/own-buffer.ts";
+import { Code, MqttRefusal, malformed } from "../reason-codes.ts";
+import { FieldReader, hex, varintBytes } from "./fields.ts";
+import { type ClientPacket, type Dialect, Head, NO_BYTES, type Version } from "./packets.ts";
+import { readConnect, readDialect, readPacket } from "./read-packet.ts";
 
 const TLS_HANDSHAKE = 0x16;
 

@@ -1,5 +1,5 @@
-import type { Message } from "../../model/message.js";
-import type { SubscriptionRequest } from "../../model/subscription.js";
+import type { Message } from "../../model/message.ts";
+import type { SubscriptionRequest } from "../../model/subscription.ts";
 
 /** The format of the packets: 4 is that of MQTT 3.1.1, which MQTT 3.1 shares. */
 export type Version = 4 | 5;

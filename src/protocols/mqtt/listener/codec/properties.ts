@@ -1,9 +1,9 @@
 /** The properties of MQTT 5. Those of a message have the names of `MessageProperties`. */
-import { unreachable } from "../../../../base/assert.js";
-import { NO_PROPERTIES, type UserProperty } from "../../model/message.js";
-import { packetLimits } from "../packet-limits.js";
-import { Code, MqttRefusal, malformed, protocolError } from "../reason-codes.js";
-import { type FieldReader, hex, varintBytes, writeVarint } from "./fields.js";
+import { unreachable } from "../../../../base/assert.ts";
+import { NO_PROPERTIES, type UserProperty } from "../../model/message.ts";
+import { packetLimits } from "../packet-limits.ts";
+import { Code, MqttRefusal, malformed, protocolError } from "../reason-codes.ts";
+import { type FieldReader, hex, varintBytes, writeVarint } from "./fields.ts";
 
 interface Values {
   flag: boolean;

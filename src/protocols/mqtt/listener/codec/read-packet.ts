@@ -6,13 +6,13 @@
  * pass over each payload.
  */
 
-import { ownCopy } from "../../../../base/own-buffer.js";
-import { shown } from "../../../../base/shown.js";
-import { type MessageProperties, NO_PROPERTIES, type Qos } from "../../model/message.js";
-import { filterProblem, isShared, nameProblem } from "../../model/names.js";
-import type { SubscriptionRequest } from "../../model/subscription.js";
-import { Code, MqttRefusal, malformed, protocolError } from "../reason-codes.js";
-import { type FieldReader, hex } from "./fields.js";
+import { ownCopy } from "../../../../base/own-buffer.ts";
+import { shown } from "../../../../base/shown.ts";
+import { type MessageProperties, NO_PROPERTIES, type Qos } from "../../model/message.ts";
+import { filterProblem, isShared, nameProblem } from "../../model/names.ts";
+import type { SubscriptionRequest } from "../../model/subscription.ts";
+import { Code, MqttRefusal, malformed, protocolError } from "../reason-codes.ts";
+import { type FieldReader, hex } from "./fields.ts";
 import {
   type Ack,
   type ClientPacket,
@@ -24,8 +24,8 @@ import {
   type Subscribe,
   type Unsubscribe,
   type Version,
-} from "./packets.js";
-import { checkRoom, type Place, type Properties, readProperties } from "./properties.js";
+} from "./packets.ts";
+import { checkRoom, type Place, type Properties, readProperties } from "./properties.ts";
 
 const ConnectFlag = {
   reserved: 0x01,

@@ -1,10 +1,10 @@
 /** Encodes the packets of the broker. */
-import { NO_PROPERTIES, type StoredMessage } from "../../model/message.js";
-import type { Delivery } from "../../service/session-port.js";
-import { packetLimits } from "../packet-limits.js";
-import { varintBytes, writeVarint } from "./fields.js";
-import { Head, type Version } from "./packets.js";
-import { bytesOfProperties, type Properties, writeProperties, writeSized } from "./properties.js";
+import { NO_PROPERTIES, type StoredMessage } from "../../model/message.ts";
+import type { Delivery } from "../../service/session-port.ts";
+import { packetLimits } from "../packet-limits.ts";
+import { varintBytes, writeVarint } from "./fields.ts";
+import { Head, type Version } from "./packets.ts";
+import { bytesOfProperties, type Properties, writeProperties, writeSized } from "./properties.ts";
 
 /** Encodes any packet but PUBLISH from the bytes before and behind its properties. MQTT 3.1.1 has no properties. */
 export function encodeControl(

@@ -1,18 +1,18 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { Lane } from "../../../../base/scheduler/scheduler.js";
-import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
-import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.js";
-import type { ListenerLimits } from "../../../../server/listener/listener-limits.js";
-import type { Delivery, Session, SessionClient, SessionClosing } from "../../service/session-port.js";
-import { type ClientPacket, type Connect, Head } from "../codec/packets.js";
-import { Code, isTransient, MqttRefusal } from "../reason-codes.js";
-import { closingOf, logIn, termsOf } from "./handshake.js";
-import { Input, type PacketHandler } from "./input.js";
-import type { MqttEdge } from "./mqtt-edge.js";
-import { Output } from "./output.js";
-import { Requests, type RequestsOwner } from "./requests.js";
-import { Sender } from "./sender.js";
-import { Transport } from "./transport.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Lane } from "../../../../base/scheduler/scheduler.ts";
+import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.ts";
+import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.ts";
+import type { ListenerLimits } from "../../../../server/listener/listener-limits.ts";
+import type { Delivery, Session, SessionClient, SessionClosing } from "../../service/session-port.ts";
+import { type ClientPacket, type Connect, Head } from "../codec/packets.ts";
+import { Code, isTransient, MqttRefusal } from "../reason-codes.ts";
+import { closingOf, logIn, termsOf } from "./handshake.ts";
+import { Input, type PacketHandler } from "./input.ts";
+import type { MqttEdge } from "./mqtt-edge.ts";
+import { Output } from "./output.ts";
+import { Requests, type RequestsOwner } from "./requests.ts";
+import { Sender } from "./sender.ts";
+import { Transport } from "./transport.ts";
 
 /**
  * `new` waits for CONNECT, `opening` and `closing` for the session, and `closed` for the client's end of the socket.

@@ -1,14 +1,14 @@
 /** Decides about a CONNECT. */
 
-import { shown } from "../../../../base/shown.js";
-import type { SessionLogin } from "../../../../server/listener/session-login.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { SessionClosing, SessionRequest } from "../../service/session-port.js";
-import type { Connect, Disconnect, Version } from "../codec/packets.js";
-import type { Properties } from "../codec/properties.js";
-import { packetLimits } from "../packet-limits.js";
-import { Code, MqttRefusal, protocolError } from "../reason-codes.js";
-import type { MqttEdge, MqttSettings } from "./mqtt-edge.js";
+import { shown } from "../../../../base/shown.ts";
+import type { SessionLogin } from "../../../../server/listener/session-login.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
+import type { SessionClosing, SessionRequest } from "../../service/session-port.ts";
+import type { Connect, Disconnect, Version } from "../codec/packets.ts";
+import type { Properties } from "../codec/properties.ts";
+import { packetLimits } from "../packet-limits.ts";
+import { Code, MqttRefusal, protocolError } from "../reason-codes.ts";
+import type { MqttEdge, MqttSettings } from "./mqtt-edge.ts";
 
 export interface Terms {
   readonly request: Omit<SessionRequest, "call">;

@@ -1,15 +1,15 @@
-import type { Lane } from "../../../../base/scheduler/scheduler.js";
-import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
-import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
-import type { RequestBudget } from "../../../../server/listener/request-budget.js";
-import { PacketReader } from "../codec/packet-reader.js";
-import type { ClientPacket, Version } from "../codec/packets.js";
-import { packetLimits } from "../packet-limits.js";
-import { Code, MqttRefusal } from "../reason-codes.js";
-import type { MqttEdge } from "./mqtt-edge.js";
-import type { Receiver, Transport } from "./transport.js";
-import type { TurnTaker } from "./turn.js";
-import { messageBytesMax } from "./web-socket.js";
+import type { Lane } from "../../../../base/scheduler/scheduler.ts";
+import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.ts";
+import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.ts";
+import type { RequestBudget } from "../../../../server/listener/request-budget.ts";
+import { PacketReader } from "../codec/packet-reader.ts";
+import type { ClientPacket, Version } from "../codec/packets.ts";
+import { packetLimits } from "../packet-limits.ts";
+import { Code, MqttRefusal } from "../reason-codes.ts";
+import type { MqttEdge } from "./mqtt-edge.ts";
+import type { Receiver, Transport } from "./transport.ts";
+import type { TurnTaker } from "./turn.ts";
+import { messageBytesMax } from "./web-socket.ts";
 
 export interface PacketHandler {
   readonly lane: Lane;

@@ -1,7 +1,7 @@
-import type { Random } from "../../../../base/ports.js";
-import type { RequestBudget } from "../../../../server/listener/request-budget.js";
-import type { Sessions } from "../../service/session-port.js";
-import type { Turn } from "./turn.js";
+import type { Random } from "../../../../base/ports.ts";
+import type { RequestBudget } from "../../../../server/listener/request-budget.ts";
+import type { Sessions } from "../../service/session-port.ts";
+import type { Turn } from "./turn.ts";
 
 /** The section `mqtt` of the settings. */
 export interface MqttSettings {

@@ -6,7 +6,7 @@
  * browser shows a script no HTTP answer.
  */
 import { isIP } from "node:net";
-import { hostNameOf, isLoopbackHost } from "../../../../base/address.js";
+import { hostNameOf, isLoopbackHost } from "../../../../base/address.ts";
 
 /** Names that no foreign page can have: those without a domain, and those of local networks and Kubernetes services. */
 const PRIVATE_NAME = /^[^.]+$|\.(local|localhost|internal|svc)$/;

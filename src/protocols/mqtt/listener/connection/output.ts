@@ -1,8 +1,8 @@
-import type { Lane } from "../../../../base/scheduler/scheduler.js";
-import { packetLimits } from "../packet-limits.js";
-import type { MqttEdge } from "./mqtt-edge.js";
-import type { Transport } from "./transport.js";
-import type { TurnTaker } from "./turn.js";
+import type { Lane } from "../../../../base/scheduler/scheduler.ts";
+import { packetLimits } from "../packet-limits.ts";
+import type { MqttEdge } from "./mqtt-edge.ts";
+import type { Transport } from "./transport.ts";
+import type { TurnTaker } from "./turn.ts";
 
 /** A number stands for two bytes, so acknowledgements and packet ids need no buffers. */
 type Part = Buffer | number;

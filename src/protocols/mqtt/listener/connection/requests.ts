@@ -1,13 +1,13 @@
-import { Fifo } from "../../../../base/algorithms/fifo.js";
-import type { QuireError } from "../../../../base/errors.js";
-import { shown } from "../../../../base/shown.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import { sizeProblem } from "../../model/names.js";
-import type { Session } from "../../service/session-port.js";
-import { type Ack, Head, type Publish, type Subscribe, type Unsubscribe } from "../codec/packets.js";
-import { packetLimits } from "../packet-limits.js";
-import { Code, codeOf, MqttRefusal, protocolError } from "../reason-codes.js";
-import type { Sender } from "./sender.js";
+import { Fifo } from "../../../../base/algorithms/fifo.ts";
+import type { QuireError } from "../../../../base/errors.ts";
+import { shown } from "../../../../base/shown.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
+import { sizeProblem } from "../../model/names.ts";
+import type { Session } from "../../service/session-port.ts";
+import { type Ack, Head, type Publish, type Subscribe, type Unsubscribe } from "../codec/packets.ts";
+import { packetLimits } from "../packet-limits.ts";
+import { Code, codeOf, MqttRefusal, protocolError } from "../reason-codes.ts";
+import type { Sender } from "./sender.ts";
 
 type Request = Publish | Subscribe | Unsubscribe | Ack;
 

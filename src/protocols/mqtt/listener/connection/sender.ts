@@ -1,13 +1,13 @@
-import type { QuireError } from "../../../../base/errors.js";
-import { UNWANTED_CHARACTER } from "../../model/deliverable.js";
-import type { Qos } from "../../model/message.js";
-import type { Delivery } from "../../service/session-port.js";
-import { type Connect, Head, type Version } from "../codec/packets.js";
-import type { Properties } from "../codec/properties.js";
-import { type EncodedPublish, encodeControl, encodePublish, type SharedEncodings } from "../codec/write-packet.js";
-import { packetLimits } from "../packet-limits.js";
-import { Code, codeOf, MqttRefusal, returnCodeOf, textOf } from "../reason-codes.js";
-import type { Output } from "./output.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import { UNWANTED_CHARACTER } from "../../model/deliverable.ts";
+import type { Qos } from "../../model/message.ts";
+import type { Delivery } from "../../service/session-port.ts";
+import { type Connect, Head, type Version } from "../codec/packets.ts";
+import type { Properties } from "../codec/properties.ts";
+import { type EncodedPublish, encodeControl, encodePublish, type SharedEncodings } from "../codec/write-packet.ts";
+import { packetLimits } from "../packet-limits.ts";
+import { Code, codeOf, MqttRefusal, returnCodeOf, textOf } from "../reason-codes.ts";
+import type { Output } from "./output.ts";
 
 const idBytes = (packetId: number): number[] => [packetId >> 8, packetId & 0xff];
 

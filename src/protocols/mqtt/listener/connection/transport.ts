@@ -1,8 +1,8 @@
 import type { WebSocket } from "ws";
-import type { ByteSocket } from "../../../../server/listener/socket-port.js";
-import { malformed } from "../reason-codes.js";
-import type { MqttEdge } from "./mqtt-edge.js";
-import { upgrade } from "./web-socket.js";
+import type { ByteSocket } from "../../../../server/listener/socket-port.ts";
+import { malformed } from "../reason-codes.ts";
+import type { MqttEdge } from "./mqtt-edge.ts";
+import { upgrade } from "./web-socket.ts";
 
 /** The first byte of `GET`. No packet begins with it. */
 const HTTP_GET = 0x47;

@@ -1,6 +1,6 @@
-import type { Clock } from "../../../../base/ports.js";
-import type { Lane } from "../../../../base/scheduler/scheduler.js";
-import { SharedEncodings } from "../codec/write-packet.js";
+import type { Clock } from "../../../../base/ports.ts";
+import type { Lane } from "../../../../base/scheduler/scheduler.ts";
+import { SharedEncodings } from "../codec/write-packet.ts";
 
 export interface TurnTaker {
   readonly lane: Lane;

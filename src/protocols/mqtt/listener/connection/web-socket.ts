@@ -1,12 +1,12 @@
 import type { IncomingMessage } from "node:http";
 import { type WebSocket, WebSocketServer } from "ws";
-import { MIB } from "../../../../base/limits.js";
-import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
-import type { ByteSocket } from "../../../../server/listener/socket-port.js";
-import { NO_BYTES } from "../codec/packets.js";
-import { packetLimits } from "../packet-limits.js";
-import type { MqttEdge } from "./mqtt-edge.js";
-import { isTrustedOrigin } from "./origins.js";
+import { MIB } from "../../../../base/limits.ts";
+import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.ts";
+import type { ByteSocket } from "../../../../server/listener/socket-port.ts";
+import { NO_BYTES } from "../codec/packets.ts";
+import { packetLimits } from "../packet-limits.ts";
+import type { MqttEdge } from "./mqtt-edge.ts";
+import { isTrustedOrigin } from "./origins.ts";
 
 /** The second is that of MQTT 3.1. */
 const SUBPROTOCOLS = ["mqtt", "mqttv3.1"];

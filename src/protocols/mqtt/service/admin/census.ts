@@ -1,7 +1,7 @@
-import type { Clock } from "../../../../base/ports.js";
-import type { Lane } from "../../../../base/scheduler/scheduler.js";
-import { runSliced, type Sliced } from "../../../../base/scheduler/sliced.js";
-import type { MqttTotals } from "../../model/descriptions.js";
+import type { Clock } from "../../../../base/ports.ts";
+import type { Lane } from "../../../../base/scheduler/scheduler.ts";
+import { runSliced, type Sliced } from "../../../../base/scheduler/sliced.ts";
+import type { MqttTotals } from "../../model/descriptions.ts";
 
 export type Sums = Record<"subscriptions" | "backlog" | "inflight", number>;
 

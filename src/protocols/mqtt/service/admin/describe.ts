@@ -1,9 +1,9 @@
 /** Describes the state of a coordinator. */
-import type { MqttClient, MqttSelection, MqttSharedGroup, MqttSubscription } from "../../model/descriptions.js";
-import { optionsOf } from "../../model/subscription.js";
-import type { SharedGroup } from "../../state/sessions/shared-groups.js";
-import type { StoredSession } from "../../state/sessions/stored-session.js";
-import { brokerOfHost } from "../coordinator/hosts.js";
+import type { MqttClient, MqttSelection, MqttSharedGroup, MqttSubscription } from "../../model/descriptions.ts";
+import { optionsOf } from "../../model/subscription.ts";
+import type { SharedGroup } from "../../state/sessions/shared-groups.ts";
+import type { StoredSession } from "../../state/sessions/stored-session.ts";
+import { brokerOfHost } from "../coordinator/hosts.ts";
 
 /** Agrees with `SessionParts.isStored`, so either the coordinator or the host describes a session. */
 export const isStored = ({ expiryMs, connection }: StoredSession): boolean =>

@@ -1,8 +1,8 @@
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { limits } from "../../../../base/limits.js";
-import { metadataNotRead } from "../../../../base/refusals.js";
-import type { Lane } from "../../../../base/scheduler/scheduler.js";
-import { findState } from "../../../../core/broker/partition/partition-state.js";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { limits } from "../../../../base/limits.ts";
+import { metadataNotRead } from "../../../../base/refusals.ts";
+import type { Lane } from "../../../../base/scheduler/scheduler.ts";
+import { findState } from "../../../../core/broker/partition/partition-state.ts";
 import type {
   MqttClient,
   MqttSelection,
@@ -10,18 +10,18 @@ import type {
   MqttSharedGroupDetail,
   MqttSubscription,
   MqttTotals,
-} from "../../model/descriptions.js";
-import type { DropReason, MqttReport } from "../../model/losses.js";
-import { CoordinatorState } from "../../state/sessions/coordinator-state.js";
-import type { ConnectionId, Will } from "../../state/sessions/steps.js";
-import { Tables } from "../../state/sessions/tables.js";
-import { brokerOfHost } from "../coordinator/hosts.js";
-import { partitionAt } from "../feed/source-ranges.js";
-import type { MqttParts } from "../mqtt-parts.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import { Census, type Sums, totalsOf } from "./census.js";
-import { clientOf, filtersOf, groupOf, ifSelected, isStored } from "./describe.js";
-import { type Page, type PageQuery, scanPage } from "./pages.js";
+} from "../../model/descriptions.ts";
+import type { DropReason, MqttReport } from "../../model/losses.ts";
+import { CoordinatorState } from "../../state/sessions/coordinator-state.ts";
+import type { ConnectionId, Will } from "../../state/sessions/steps.ts";
+import { Tables } from "../../state/sessions/tables.ts";
+import { brokerOfHost } from "../coordinator/hosts.ts";
+import { partitionAt } from "../feed/source-ranges.ts";
+import type { MqttParts } from "../mqtt-parts.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import { Census, type Sums, totalsOf } from "./census.ts";
+import { clientOf, filtersOf, groupOf, ifSelected, isStored } from "./describe.ts";
+import { type Page, type PageQuery, scanPage } from "./pages.ts";
 
 export type ListQuery = PageQuery & MqttSelection;
 

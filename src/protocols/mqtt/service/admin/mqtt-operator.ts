@@ -1,28 +1,28 @@
-import { QuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import type { NodeId, ReplicaSetId } from "../../../../base/ids.js";
-import { shortened, shown } from "../../../../base/shown.js";
-import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
-import { checkReady } from "../../../../server/routing/topics.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import type { NodeId, ReplicaSetId } from "../../../../base/ids.ts";
+import { shortened, shown } from "../../../../base/shown.ts";
+import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.ts";
+import { checkReady } from "../../../../server/routing/topics.ts";
 import type {
   MqttClient,
   MqttGaps,
   MqttSharedGroup,
   MqttSharedGroupDetail,
   MqttSummary,
-} from "../../model/descriptions.js";
-import type { StoredMessage } from "../../model/message.js";
-import { messageOfRecord } from "../../model/message-record.js";
-import { brokerOfHost } from "../coordinator/hosts.js";
-import { coordinatorOf } from "../coordinator-notes.js";
-import type { LineCalls } from "../line-calls.js";
-import type { MqttParts } from "../mqtt-parts.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import type { RetainedUsage } from "../retained/retained-calls.js";
-import { expected } from "../retrying.js";
-import { totalsOf } from "./census.js";
-import { type HostedDetail, type ListQuery, LocalState, type StoredDetail } from "./local-state.js";
-import { mergePages, type Page } from "./pages.js";
+} from "../../model/descriptions.ts";
+import type { StoredMessage } from "../../model/message.ts";
+import { messageOfRecord } from "../../model/message-record.ts";
+import { brokerOfHost } from "../coordinator/hosts.ts";
+import { coordinatorOf } from "../coordinator-notes.ts";
+import type { LineCalls } from "../line-calls.ts";
+import type { MqttParts } from "../mqtt-parts.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import type { RetainedUsage } from "../retained/retained-calls.ts";
+import { expected } from "../retrying.ts";
+import { totalsOf } from "./census.ts";
+import { type HostedDetail, type ListQuery, LocalState, type StoredDetail } from "./local-state.ts";
+import { mergePages, type Page } from "./pages.ts";
 
 interface ClientDetail extends HostedDetail {
   readonly will: StoredMessage | undefined;

@@ -3,10 +3,10 @@
  * message time.
  */
 
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { limits } from "../../../../base/limits.js";
-import type { Lane } from "../../../../base/scheduler/scheduler.js";
-import type { MqttCounts } from "../../model/descriptions.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { limits } from "../../../../base/limits.ts";
+import type { Lane } from "../../../../base/scheduler/scheduler.ts";
+import type { MqttCounts } from "../../model/descriptions.ts";
 
 /** The highest rank comes first, and then the lowest key. */
 export interface Position {

@@ -1,12 +1,12 @@
 /** Lists the MQTT subscribers of a Quire topic: hosts know their own sessions, and coordinators the stored ones. */
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { type PartyName, partyName } from "../../../../base/traffic/topic-traffic.js";
-import type { PartyRow } from "../../../../server/routing/traffic/party-rows.js";
-import { isShared } from "../../model/names.js";
-import type { Subscription } from "../../state/sessions/match-list.js";
-import type { MqttParts } from "../mqtt-parts.js";
-import { isStored } from "./describe.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { type PartyName, partyName } from "../../../../base/traffic/topic-traffic.ts";
+import type { PartyRow } from "../../../../server/routing/traffic/party-rows.ts";
+import { isShared } from "../../model/names.ts";
+import type { Subscription } from "../../state/sessions/match-list.ts";
+import type { MqttParts } from "../mqtt-parts.ts";
+import { isStored } from "./describe.ts";
 
 /** A fleet often shares its filters, but each device may also have its own. */
 const REMEMBERED_FILTERS_MAX = 1_000;

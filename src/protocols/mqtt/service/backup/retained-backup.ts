@@ -1,20 +1,20 @@
 /** Exports and restores the retained messages of a partition. backup.proto describes the calls. */
-import { type CallContext, ownCall } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import { offset as toOffset } from "../../../../base/ids.js";
-import { KIB, limits } from "../../../../base/limits.js";
-import type { Range } from "../../../../base/records/copied-batch.js";
-import { filterInTurns } from "../../../../base/scheduler/long-lists.js";
-import { runSliced, type Sliced } from "../../../../base/scheduler/sliced.js";
-import { bytesBesideValue } from "../../../../core/broker/formats/record-codec.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import { fetch } from "../../../../server/routing/fetch.js";
-import { RecordsCursor } from "../../../../wire/codecs/records-codec.js";
-import type { StoredMessage } from "../../model/message.js";
-import { messageOfRecord, recordOfMessage } from "../../model/message-record.js";
-import type { Source } from "../mappings-port.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import { RESTORED_MS } from "../retained/retained-calls.js";
+import { type CallContext, ownCall } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { offset as toOffset } from "../../../../base/ids.ts";
+import { KIB, limits } from "../../../../base/limits.ts";
+import type { Range } from "../../../../base/records/copied-batch.ts";
+import { filterInTurns } from "../../../../base/scheduler/long-lists.ts";
+import { runSliced, type Sliced } from "../../../../base/scheduler/sliced.ts";
+import { bytesBesideValue } from "../../../../core/broker/formats/record-codec.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import { fetch } from "../../../../server/routing/fetch.ts";
+import { RecordsCursor } from "../../../../wire/codecs/records-codec.ts";
+import type { StoredMessage } from "../../model/message.ts";
+import { messageOfRecord, recordOfMessage } from "../../model/message-record.ts";
+import type { Source } from "../mappings-port.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import { RESTORED_MS } from "../retained/retained-calls.ts";
 
 const PAGE_MESSAGES = 2_000;
 const RESTORED_MESSAGES_MAX = 50_000;

@@ -1,21 +1,21 @@
-import { QuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { Timer } from "../../../../base/ports.js";
-import { topicNotFound } from "../../../../base/refusals.js";
-import { runSliced, type Sliced } from "../../../../base/scheduler/sliced.js";
-import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
-import { abortable } from "../../../../base/waiting.js";
-import { mapSome } from "../../../../server/routing/map-some.js";
-import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
-import { exportRows, persistentIn, persistentSessionsIn } from "../../state/sessions/backup/export-rows.js";
-import type { RestoredPartition, RestoreStep } from "../../state/sessions/backup/restore-steps.js";
-import { type RowOf, savedLimits } from "../../state/sessions/backup/saved-rows.js";
-import type { Refusal } from "../../state/sessions/steps.js";
-import type { Tables } from "../../state/sessions/tables.js";
-import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
-import type { MqttParts } from "../mqtt-parts.js";
-import type { MqttRouting } from "../mqtt-routing.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import { topicNotFound } from "../../../../base/refusals.ts";
+import { runSliced, type Sliced } from "../../../../base/scheduler/sliced.ts";
+import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.ts";
+import { abortable } from "../../../../base/waiting.ts";
+import { mapSome } from "../../../../server/routing/map-some.ts";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.ts";
+import { exportRows, persistentIn, persistentSessionsIn } from "../../state/sessions/backup/export-rows.ts";
+import type { RestoredPartition, RestoreStep } from "../../state/sessions/backup/restore-steps.ts";
+import { type RowOf, savedLimits } from "../../state/sessions/backup/saved-rows.ts";
+import type { Refusal } from "../../state/sessions/steps.ts";
+import type { Tables } from "../../state/sessions/tables.ts";
+import type { LeaderCall, LeaderCalls } from "../leader-calls-port.ts";
+import type { MqttParts } from "../mqtt-parts.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
 
 /** backup.proto describes the fields of these three types. */
 interface SessionPage {

@@ -1,11 +1,11 @@
 /** Appends a batch of the outbox to its source. */
-import { countdown, ownCall } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { append } from "../../../../server/routing/append.js";
-import { jobsOf, type PartitionAppend } from "../../../../server/routing/plain-record.js";
-import { otherBroker } from "../../../../server/routing/remote-broker.js";
-import type { MqttRouting } from "../mqtt-routing.js";
+import { countdown, ownCall } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { append } from "../../../../server/routing/append.ts";
+import { jobsOf, type PartitionAppend } from "../../../../server/routing/plain-record.ts";
+import { otherBroker } from "../../../../server/routing/remote-broker.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
 
 const APPEND_MS_MAX = 3_000;
 

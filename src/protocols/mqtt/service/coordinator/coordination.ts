@@ -1,7 +1,7 @@
-import type { Tables } from "../../state/sessions/tables.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import type { CoordinatorWriter } from "./coordinator-writer.js";
-import type { CoordinatorParts } from "./coordinators.js";
+import type { Tables } from "../../state/sessions/tables.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import type { CoordinatorWriter } from "./coordinator-writer.ts";
+import type { CoordinatorParts } from "./coordinators.ts";
 
 /** What the parts of a coordinator share. They only read the tables, and change them through the writer. */
 export interface Coordination {

@@ -1,17 +1,17 @@
 import { setMaxListeners } from "node:events";
-import { QuireError } from "../../../../base/errors.js";
-import type { Timer } from "../../../../base/ports.js";
-import type { Leadership } from "../../../../core/replica/replica-ports.js";
-import type { Tables } from "../../state/sessions/tables.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import { TICK_MS } from "./coordination.js";
-import { CoordinatorWriter, type StepLog } from "./coordinator-writer.js";
-import type { CoordinatorParts } from "./coordinators.js";
-import type { RequestParts } from "./host-requests.js";
-import { Hosts } from "./hosts.js";
-import { Housekeeping } from "./housekeeping.js";
-import { Matcher } from "./matcher.js";
-import { OutboxRelay } from "./outbox-relay.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import type { Leadership } from "../../../../core/replica/replica-ports.ts";
+import type { Tables } from "../../state/sessions/tables.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import { TICK_MS } from "./coordination.ts";
+import { CoordinatorWriter, type StepLog } from "./coordinator-writer.ts";
+import type { CoordinatorParts } from "./coordinators.ts";
+import type { RequestParts } from "./host-requests.ts";
+import { Hosts } from "./hosts.ts";
+import { Housekeeping } from "./housekeeping.ts";
+import { Matcher } from "./matcher.ts";
+import { OutboxRelay } from "./outbox-relay.ts";
 
 /** A successor reads the records of this many ticks again. */
 const POSITIONS_TICKS = 2_000 / TICK_MS;

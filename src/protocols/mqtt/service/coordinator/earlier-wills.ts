@@ -1,9 +1,9 @@
 /** Finds and settles the wills that a device has left at this coordinator under other client ids. */
-import { abortable } from "../../../../base/waiting.js";
-import type { Newcomer } from "../../state/sessions/steps.js";
-import type { Connection } from "../../state/sessions/stored-session.js";
-import type { Tables } from "../../state/sessions/tables.js";
-import type { RequestParts } from "./host-requests.js";
+import { abortable } from "../../../../base/waiting.ts";
+import type { Newcomer } from "../../state/sessions/steps.ts";
+import type { Connection } from "../../state/sessions/stored-session.ts";
+import type { Tables } from "../../state/sessions/tables.ts";
+import type { RequestParts } from "./host-requests.ts";
 
 export const hasEarlierWills = (tables: Tables, newcomer: Newcomer): boolean =>
   unsentOf(tables, newcomer).length > 0 ||

@@ -1,17 +1,17 @@
-import { QuireError } from "../../../../base/errors.js";
-import { abortable } from "../../../../base/waiting.js";
-import { toOutcome } from "../../../../server/routing/peer-outcome.js";
-import type { Line, LineEvents } from "../../../../server/routing/peers/pipe.js";
-import { isShared } from "../../model/names.js";
-import { type Cut, type HostStep, messagesOf, type Refusal, type StepOf } from "../../state/sessions/steps.js";
-import type { Connection, StoredSession } from "../../state/sessions/stored-session.js";
-import type { Answers, CoordinatorNote, HostNote } from "../coordinator-notes.js";
-import { expected } from "../retrying.js";
-import { connectOvertaken, coordinatorFull, evictionError } from "../session-refusals.js";
-import type { Coordination } from "./coordination.js";
-import type { Hosts } from "./hosts.js";
-import type { Matcher } from "./matcher.js";
-import type { OutboxRelay } from "./outbox-relay.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { abortable } from "../../../../base/waiting.ts";
+import { toOutcome } from "../../../../server/routing/peer-outcome.ts";
+import type { Line, LineEvents } from "../../../../server/routing/peers/pipe.ts";
+import { isShared } from "../../model/names.ts";
+import { type Cut, type HostStep, messagesOf, type Refusal, type StepOf } from "../../state/sessions/steps.ts";
+import type { Connection, StoredSession } from "../../state/sessions/stored-session.ts";
+import type { Answers, CoordinatorNote, HostNote } from "../coordinator-notes.ts";
+import { expected } from "../retrying.ts";
+import { connectOvertaken, coordinatorFull, evictionError } from "../session-refusals.ts";
+import type { Coordination } from "./coordination.ts";
+import type { Hosts } from "./hosts.ts";
+import type { Matcher } from "./matcher.ts";
+import type { OutboxRelay } from "./outbox-relay.ts";
 
 export interface RequestParts extends Coordination {
   readonly hosts: Hosts;

@@ -1,10 +1,10 @@
-import type { QuireError } from "../../../../base/errors.js";
-import { type NodeId, nodeId } from "../../../../base/ids.js";
-import type { Line } from "../../../../server/routing/peers/pipe.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { ConnectionId } from "../../state/sessions/steps.js";
-import type { CoordinatorNote, Given } from "../coordinator-notes.js";
-import { type Coordination, TICK_MS } from "./coordination.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import { type NodeId, nodeId } from "../../../../base/ids.ts";
+import type { Line } from "../../../../server/routing/peers/pipe.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
+import type { ConnectionId } from "../../state/sessions/steps.ts";
+import type { CoordinatorNote, Given } from "../coordinator-notes.ts";
+import { type Coordination, TICK_MS } from "./coordination.ts";
 
 interface Takeover {
   readonly former: ConnectionId;

@@ -1,12 +1,12 @@
-import { groupBy } from "../../../../base/algorithms/group-by.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { Lane } from "../../../../base/scheduler/scheduler.js";
-import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
-import type { Membership } from "../../state/sessions/steps.js";
-import { coordinatorOf } from "../coordinator-notes.js";
-import { newestPartitionAt } from "../feed/source-ranges.js";
-import { expected } from "../retrying.js";
-import { type Coordination, TICK_MS } from "./coordination.js";
+import { groupBy } from "../../../../base/algorithms/group-by.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { Lane } from "../../../../base/scheduler/scheduler.ts";
+import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.ts";
+import type { Membership } from "../../state/sessions/steps.ts";
+import { coordinatorOf } from "../coordinator-notes.ts";
+import { newestPartitionAt } from "../feed/source-ranges.ts";
+import { expected } from "../retrying.ts";
+import { type Coordination, TICK_MS } from "./coordination.ts";
 
 const EXPIRED_PER_STEP = 500;
 const EXPIRED_PER_TICK = 10_000;

@@ -1,14 +1,14 @@
-import { features, supports } from "../../../../base/feature-level.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { KIB } from "../../../../base/limits.js";
-import { runSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.js";
-import type { StoredMessage } from "../../model/message.js";
-import { isShared, withoutShare } from "../../model/names.js";
-import { SubscriptionTree } from "../../model/subscription-tree.js";
-import type { Cut, Matches } from "../../state/sessions/steps.js";
-import { fencesBefore } from "../feed/fences-before.js";
-import { type FeedReceiver, MessageFeed } from "../feed/message-feed.js";
-import type { Coordination } from "./coordination.js";
+import { features, supports } from "../../../../base/feature-level.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { KIB } from "../../../../base/limits.ts";
+import { runSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.ts";
+import type { StoredMessage } from "../../model/message.ts";
+import { isShared, withoutShare } from "../../model/names.ts";
+import { SubscriptionTree } from "../../model/subscription-tree.ts";
+import type { Cut, Matches } from "../../state/sessions/steps.ts";
+import { fencesBefore } from "../feed/fences-before.ts";
+import { type FeedReceiver, MessageFeed } from "../feed/message-feed.ts";
+import type { Coordination } from "./coordination.ts";
 
 const PART_CHARS = 128 * KIB;
 const NUMBER_CHARS = 12;

@@ -1,19 +1,19 @@
-import { implied, type Permission } from "../../../../base/access/access.js";
-import type { Author } from "../../../../base/access/authors.js";
-import { countdown } from "../../../../base/call-context.js";
-import type { QuireError } from "../../../../base/errors.js";
-import { withAnySignal } from "../../../../base/waiting.js";
-import type { JoinedExchange, MessageForExchange } from "../../../../server/routing/crossing.js";
-import { authorCall } from "../../../../server/routing/streams/author-call.js";
-import type { FurtherNeeds } from "../../../../server/security/name-access.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import type { Message } from "../../model/message.js";
-import { mayBeHeader, messageOfRecord } from "../../model/message-record.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { OutboxEntry } from "../../state/sessions/publish-outbox.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import { retrying } from "../retrying.js";
-import { levelProblem } from "./level-problem.js";
+import { implied, type Permission } from "../../../../base/access/access.ts";
+import type { Author } from "../../../../base/access/authors.ts";
+import { countdown } from "../../../../base/call-context.ts";
+import type { QuireError } from "../../../../base/errors.ts";
+import { withAnySignal } from "../../../../base/waiting.ts";
+import type { JoinedExchange, MessageForExchange } from "../../../../server/routing/crossing.ts";
+import { authorCall } from "../../../../server/routing/streams/author-call.ts";
+import type { FurtherNeeds } from "../../../../server/security/name-access.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import type { Message } from "../../model/message.ts";
+import { mayBeHeader, messageOfRecord } from "../../model/message-record.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
+import type { OutboxEntry } from "../../state/sessions/publish-outbox.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import { retrying } from "../retrying.ts";
+import { levelProblem } from "./level-problem.ts";
 
 /** Passes the messages and wills of MQTT clients to the exchange that `mqtt.exchange` names. */
 export class ExchangeLink {

@@ -1,6 +1,6 @@
-import { features, supports } from "../../../../base/feature-level.js";
-import { featureRefusal } from "../../../../base/refusals.js";
-import type { MqttRouting } from "../mqtt-routing.js";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { featureRefusal } from "../../../../base/refusals.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
 
 /** Returns the reason why no message crosses yet. */
 export const levelProblem = ({ view: { featureLevel } }: MqttRouting): string | undefined =>

@@ -1,7 +1,7 @@
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { ancestorsOf } from "../../../../base/topics/growth.js";
-import type { ClusterView, TopicPartition } from "../../../../core/cluster/view.js";
-import type { Cut } from "../../state/sessions/steps.js";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { ancestorsOf } from "../../../../base/topics/growth.ts";
+import type { ClusterView, TopicPartition } from "../../../../core/cluster/view.ts";
+import type { Cut } from "../../state/sessions/steps.ts";
 
 const NONE: Cut = [];
 

@@ -1,17 +1,17 @@
-import { QuireError } from "../../../../base/errors.js";
-import { offset, type ReplicaSetId } from "../../../../base/ids.js";
-import { KIB } from "../../../../base/limits.js";
-import type { FollowedBatches } from "../../../../server/routing/streams/follow/feed-reader.js";
-import { follow } from "../../../../server/routing/streams/follow.js";
-import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.js";
-import type { StoredMessage } from "../../model/message.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { Cut } from "../../state/sessions/steps.js";
-import type { Source } from "../mappings-port.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import { expected, retrying } from "../retrying.js";
-import { fencesBefore } from "./fences-before.js";
-import type { DecodedBatch } from "./message-cache.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { offset, type ReplicaSetId } from "../../../../base/ids.ts";
+import { KIB } from "../../../../base/limits.ts";
+import type { FollowedBatches } from "../../../../server/routing/streams/follow/feed-reader.ts";
+import { follow } from "../../../../server/routing/streams/follow.ts";
+import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.ts";
+import type { StoredMessage } from "../../model/message.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
+import type { Cut } from "../../state/sessions/steps.ts";
+import type { Source } from "../mappings-port.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import { expected, retrying } from "../retrying.ts";
+import { fencesBefore } from "./fences-before.ts";
+import type { DecodedBatch } from "./message-cache.ts";
 
 export interface FeedReceiver {
   /**

@@ -1,12 +1,12 @@
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { metadataNotRead } from "../../../../base/refusals.js";
-import type { OffsetRange } from "../../../../core/broker/data-plane-port.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import { crossedFilterOf } from "../../model/subscription-tree.js";
-import type { Cut } from "../../state/sessions/steps.js";
-import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import { fencesBefore } from "./fences-before.js";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { metadataNotRead } from "../../../../base/refusals.ts";
+import type { OffsetRange } from "../../../../core/broker/data-plane-port.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import { crossedFilterOf } from "../../model/subscription-tree.ts";
+import type { Cut } from "../../state/sessions/steps.ts";
+import type { LeaderCall, LeaderCalls } from "../leader-calls-port.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import { fencesBefore } from "./fences-before.ts";
 
 export function partitionAt({ view }: MqttRouting, id: ReplicaSetId): TopicPartition | undefined {
   const found = view.partitionOf(id);

@@ -1,8 +1,8 @@
 /** Offers one message to all matching subscribers of a broker, in slices if they are many. */
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { Sliced } from "../../../../base/scheduler/sliced.js";
-import type { StoredMessage } from "../../model/message.js";
-import type { Grant } from "../../model/subscription.js";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { Sliced } from "../../../../base/scheduler/sliced.ts";
+import type { StoredMessage } from "../../model/message.ts";
+import type { Grant } from "../../model/subscription.ts";
 
 export interface LiveSubscriber {
   /** Called once for each message, with the grants of all matching subscriptions. */

@@ -1,9 +1,9 @@
 /** Decides how a message reaches one client. */
 
-import type { ClusterTime } from "../../../../base/ports.js";
-import type { Qos, StoredMessage } from "../../model/message.js";
-import { type Grant, optionsOf } from "../../model/subscription.js";
-import type { Delivery } from "../session-port.js";
+import type { ClusterTime } from "../../../../base/ports.ts";
+import type { Qos, StoredMessage } from "../../model/message.ts";
+import { type Grant, optionsOf } from "../../model/subscription.ts";
+import type { Delivery } from "../session-port.ts";
 
 export type DraftDelivery = { -readonly [Field in keyof Delivery]: Delivery[Field] };
 

@@ -1,11 +1,11 @@
-import type { QuireError, Reason } from "../../../../base/errors.js";
-import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import type { Message } from "../../model/message.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { ExchangeLink } from "../crossing/exchange-link.js";
-import type { SessionParts } from "./session-parts.js";
-import type { WaitlistWriter } from "./source-waitlists.js";
+import type { QuireError, Reason } from "../../../../base/errors.ts";
+import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import type { Message } from "../../model/message.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
+import type { ExchangeLink } from "../crossing/exchange-link.ts";
+import type { SessionParts } from "./session-parts.ts";
+import type { WaitlistWriter } from "./source-waitlists.ts";
 
 /** Without a member, the message goes on to its Quire topic. */
 export interface Crossed {

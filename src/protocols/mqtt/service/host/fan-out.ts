@@ -1,14 +1,14 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { Timer } from "../../../../base/ports.js";
-import { runSliced, type Sliced } from "../../../../base/scheduler/sliced.js";
-import type { StoredMessage } from "../../model/message.js";
-import type { Grant } from "../../model/subscription.js";
-import { SubscriptionTree } from "../../model/subscription-tree.js";
-import type { Cut } from "../../state/sessions/steps.js";
-import { type FeedReceiver, MessageFeed, WORK_PER_STEP } from "../feed/message-feed.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import { Broadcast, type LiveSubscriber, type Subscribers } from "./broadcast.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import { runSliced, type Sliced } from "../../../../base/scheduler/sliced.ts";
+import type { StoredMessage } from "../../model/message.ts";
+import type { Grant } from "../../model/subscription.ts";
+import { SubscriptionTree } from "../../model/subscription-tree.ts";
+import type { Cut } from "../../state/sessions/steps.ts";
+import { type FeedReceiver, MessageFeed, WORK_PER_STEP } from "../feed/message-feed.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import { Broadcast, type LiveSubscriber, type Subscribers } from "./broadcast.ts";
 
 /**
  * Matches each message once against the subscriptions of all connections of this broker. Without subscriptions, it

@@ -1,14 +1,14 @@
-import type { QuireError } from "../../../../base/errors.js";
-import type { PartyLog } from "../../../../server/routing/traffic/party-log.js";
-import { withoutShare } from "../../model/names.js";
-import { type Grant, grantedQos } from "../../model/subscription.js";
-import type { Cut, SharedDelivery } from "../../state/sessions/steps.js";
-import { sharedParty } from "../admin/topic-readers.js";
-import { expected } from "../retrying.js";
-import type { ConnectionHandler, CoordinatorLine } from "./coordinator-line.js";
-import { Outgoing } from "./outgoing.js";
-import type { Sender } from "./sender.js";
-import type { SessionParts } from "./session-parts.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import type { PartyLog } from "../../../../server/routing/traffic/party-log.ts";
+import { withoutShare } from "../../model/names.ts";
+import { type Grant, grantedQos } from "../../model/subscription.ts";
+import type { Cut, SharedDelivery } from "../../state/sessions/steps.ts";
+import { sharedParty } from "../admin/topic-readers.ts";
+import { expected } from "../retrying.ts";
+import type { ConnectionHandler, CoordinatorLine } from "./coordinator-line.ts";
+import { Outgoing } from "./outgoing.ts";
+import type { Sender } from "./sender.ts";
+import type { SessionParts } from "./session-parts.ts";
 
 export interface Sharing {
   readonly session: SessionParts;

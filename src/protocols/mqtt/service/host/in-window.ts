@@ -1,9 +1,9 @@
-import { QuireError } from "../../../../base/errors.js";
-import { onAbort } from "../../../../base/on-abort.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import type { CoordinatorLine } from "./coordinator-line.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { onAbort } from "../../../../base/on-abort.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import type { CoordinatorLine } from "./coordinator-line.ts";
 
 interface SessionChange {
   readonly call: Pick<SessionCall, "lane">;

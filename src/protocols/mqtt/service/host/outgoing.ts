@@ -1,7 +1,7 @@
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { StoredMessage } from "../../model/message.js";
-import type { Grant } from "../../model/subscription.js";
-import type { InflightMessage, Place } from "../../state/sessions/steps.js";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { StoredMessage } from "../../model/message.ts";
+import type { Grant } from "../../model/subscription.ts";
+import type { InflightMessage, Place } from "../../state/sessions/steps.ts";
 
 /**
  * A message on its way to one client. It usually has only a place, so a slow subscriber keeps no payloads in memory.

@@ -1,10 +1,10 @@
-import { without } from "../../../../base/algorithms/without.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { InflightMessage } from "../../state/sessions/steps.js";
-import { packetIdOf } from "../../state/sessions/stored-session.js";
-import type { Session } from "../session-port.js";
-import type { Outgoing } from "./outgoing.js";
-import type { SessionParts } from "./session-parts.js";
+import { without } from "../../../../base/algorithms/without.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
+import type { InflightMessage } from "../../state/sessions/steps.ts";
+import { packetIdOf } from "../../state/sessions/stored-session.ts";
+import type { Session } from "../session-port.ts";
+import type { Outgoing } from "./outgoing.ts";
+import type { SessionParts } from "./session-parts.ts";
 
 export type Acknowledgement = Parameters<Session["acknowledge"]>[0];
 

@@ -1,7 +1,7 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { RetainedPage, RetainedQuery } from "../retained-port.js";
-import { retrying } from "../retrying.js";
-import type { SessionParts } from "./session-parts.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { RetainedPage, RetainedQuery } from "../retained-port.ts";
+import { retrying } from "../retrying.ts";
+import type { SessionParts } from "./session-parts.ts";
 
 /**
  * Waits for a leader whose index is behind or whose store is down, as long as the connection lasts. Reconnects would

@@ -1,19 +1,19 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { countdown } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { KIB } from "../../../../base/limits.js";
-import type { StoredMessage } from "../../model/message.js";
-import { hasWildcard } from "../../model/names.js";
-import { type Grant, grantedQos } from "../../model/subscription.js";
-import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
-import type { Cut, Scan, ScanProgress } from "../../state/sessions/steps.js";
-import type { RetainedPage } from "../retained-port.js";
-import { expected } from "../retrying.js";
-import { Outgoing } from "./outgoing.js";
-import { retainedPage } from "./retained-page.js";
-import type { Sender } from "./sender.js";
-import type { SessionParts } from "./session-parts.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { countdown } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { KIB } from "../../../../base/limits.ts";
+import type { StoredMessage } from "../../model/message.ts";
+import { hasWildcard } from "../../model/names.ts";
+import { type Grant, grantedQos } from "../../model/subscription.ts";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.ts";
+import type { Cut, Scan, ScanProgress } from "../../state/sessions/steps.ts";
+import type { RetainedPage } from "../retained-port.ts";
+import { expected } from "../retrying.ts";
+import { Outgoing } from "./outgoing.ts";
+import { retainedPage } from "./retained-page.ts";
+import type { Sender } from "./sender.ts";
+import type { SessionParts } from "./session-parts.ts";
 
 export interface OwedScan {
   scan: Scan;

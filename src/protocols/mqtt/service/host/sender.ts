@@ -1,21 +1,21 @@
-import { Fifo } from "../../../../base/algorithms/fifo.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { CallOutflow } from "../../../../server/security/session-call.js";
-import { deliverable, needsProperties, WIDE_CHARACTER } from "../../model/deliverable.js";
-import { type DropReason, isRequested } from "../../model/losses.js";
-import type { StoredMessage } from "../../model/message.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import { type Grant, grantedQos, splitByIdentifier } from "../../model/subscription.js";
-import type { InflightMessage } from "../../state/sessions/steps.js";
-import { packetIdOf } from "../../state/sessions/stored-session.js";
-import { expected } from "../retrying.js";
-import type { LiveSubscriber } from "./broadcast.js";
-import { deliveryOf, remainingSeconds } from "./delivery-of.js";
-import { Outgoing } from "./outgoing.js";
-import { PacketWindow } from "./packet-window.js";
-import { retainedPage } from "./retained-page.js";
-import type { SessionParts } from "./session-parts.js";
+import { Fifo } from "../../../../base/algorithms/fifo.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { CallOutflow } from "../../../../server/security/session-call.ts";
+import { deliverable, needsProperties, WIDE_CHARACTER } from "../../model/deliverable.ts";
+import { type DropReason, isRequested } from "../../model/losses.ts";
+import type { StoredMessage } from "../../model/message.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
+import { type Grant, grantedQos, splitByIdentifier } from "../../model/subscription.ts";
+import type { InflightMessage } from "../../state/sessions/steps.ts";
+import { packetIdOf } from "../../state/sessions/stored-session.ts";
+import { expected } from "../retrying.ts";
+import type { LiveSubscriber } from "./broadcast.ts";
+import { deliveryOf, remainingSeconds } from "./delivery-of.ts";
+import { Outgoing } from "./outgoing.ts";
+import { PacketWindow } from "./packet-window.ts";
+import { retainedPage } from "./retained-page.ts";
+import type { SessionParts } from "./session-parts.ts";
 
 /** A message for many overlapping subscriptions takes the memory of several. */
 const weightOf = (queued: Outgoing | (() => void)): number =>

@@ -1,19 +1,19 @@
-import type { QuireError } from "../../../../base/errors.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { Counter } from "../../../../base/ports.js";
-import type { PartyLog } from "../../../../server/routing/traffic/party-log.js";
-import type { NameAccess } from "../../../../server/security/name-access.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import type { Device } from "../../state/sessions/steps.js";
-import type { CoordinatorParts } from "../coordinator/coordinators.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import type { SessionClient } from "../session-port.js";
-import type { CoordinatorLine } from "./coordinator-line.js";
-import type { FanOut } from "./fan-out.js";
-import type { SourceWaitlists } from "./source-waitlists.js";
-import type { Stalls } from "./stalls.js";
-import type { SysReporter } from "./sys-reporter.js";
-import type { UnservedRequests } from "./unserved-requests.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { Counter } from "../../../../base/ports.ts";
+import type { PartyLog } from "../../../../server/routing/traffic/party-log.ts";
+import type { NameAccess } from "../../../../server/security/name-access.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import type { Device } from "../../state/sessions/steps.ts";
+import type { CoordinatorParts } from "../coordinator/coordinators.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import type { SessionClient } from "../session-port.ts";
+import type { CoordinatorLine } from "./coordinator-line.ts";
+import type { FanOut } from "./fan-out.ts";
+import type { SourceWaitlists } from "./source-waitlists.ts";
+import type { Stalls } from "./stalls.ts";
+import type { SysReporter } from "./sys-reporter.ts";
+import type { UnservedRequests } from "./unserved-requests.ts";
 
 /** What the connections of a broker share. */
 export interface HostParts {

@@ -1,17 +1,17 @@
-import { Fifo } from "../../../../base/algorithms/fifo.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { Timer } from "../../../../base/ports.js";
-import type { JobOptions } from "../../../../base/queues/job-options.js";
-import { sizeLimitsFor } from "../../../../server/routing/encode-batch.js";
-import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.js";
-import { write } from "../../../../server/routing/streams/write.js";
-import type { MessageRecord } from "../../model/message-record.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { Source } from "../mappings-port.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import { expected } from "../retrying.js";
-import { Wave, type WaveRecord } from "./wave.js";
+import { Fifo } from "../../../../base/algorithms/fifo.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import type { JobOptions } from "../../../../base/queues/job-options.ts";
+import { sizeLimitsFor } from "../../../../server/routing/encode-batch.ts";
+import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.ts";
+import { write } from "../../../../server/routing/streams/write.ts";
+import type { MessageRecord } from "../../model/message-record.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
+import type { Source } from "../mappings-port.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import { expected } from "../retrying.ts";
+import { Wave, type WaveRecord } from "./wave.ts";
 
 export interface WaitlistRecord extends WaveRecord {
   readonly record: MessageRecord;

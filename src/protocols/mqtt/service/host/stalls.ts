@@ -1,4 +1,4 @@
-import type { Place } from "../../state/sessions/steps.js";
+import type { Place } from "../../state/sessions/steps.ts";
 
 /** The connections in a row that must stall at one message. */
 const STALLS_MAX = 3;

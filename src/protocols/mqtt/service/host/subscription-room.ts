@@ -1,11 +1,11 @@
 /** Decides whether a session and its broker have room for a further subscription. */
 
-import { QuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { treeBytesOf } from "../../model/filter-tree.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import { isShared } from "../../model/names.js";
-import type { SessionParts } from "./session-parts.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { treeBytesOf } from "../../model/filter-tree.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
+import { isShared } from "../../model/names.ts";
+import type { SessionParts } from "./session-parts.ts";
 
 /** The approximate memory of a subscription on its host, without the filter. */
 const SUBSCRIPTION_BYTES = 450;

@@ -1,12 +1,12 @@
 /** Gathers the statistics below `$SYS/broker` while a client subscribes to them. */
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import type { Timer } from "../../../../base/ports.js";
-import { runSliced, visitEach } from "../../../../base/scheduler/sliced.js";
-import type { MqttSummary } from "../../model/descriptions.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import { expected } from "../retrying.js";
-import type { WireTraffic } from "../session-port.js";
-import { brokerValues, clusterValues, type SysValues } from "./sys-values.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import { runSliced, visitEach } from "../../../../base/scheduler/sliced.ts";
+import type { MqttSummary } from "../../model/descriptions.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import { expected } from "../retrying.ts";
+import type { WireTraffic } from "../session-port.ts";
+import { brokerValues, clusterValues, type SysValues } from "./sys-values.ts";
 
 export interface SysReader {
   readonly needsCluster: boolean;

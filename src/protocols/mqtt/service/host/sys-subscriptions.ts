@@ -1,13 +1,13 @@
 /** The subscriptions of one connection to the statistics below `$SYS/broker`. */
-import { replicaSetId } from "../../../../base/ids.js";
-import { NO_PROPERTIES, type StoredMessage } from "../../model/message.js";
-import { covers } from "../../model/names.js";
-import type { Grant } from "../../model/subscription.js";
-import { Outgoing } from "./outgoing.js";
-import type { Sender } from "./sender.js";
-import type { SessionParts } from "./session-parts.js";
-import type { SysReader } from "./sys-reporter.js";
-import { CLUSTER_NAMES, SYS_NAMES, type SysValues } from "./sys-values.js";
+import { replicaSetId } from "../../../../base/ids.ts";
+import { NO_PROPERTIES, type StoredMessage } from "../../model/message.ts";
+import { covers } from "../../model/names.ts";
+import type { Grant } from "../../model/subscription.ts";
+import { Outgoing } from "./outgoing.ts";
+import type { Sender } from "./sender.ts";
+import type { SessionParts } from "./session-parts.ts";
+import type { SysReader } from "./sys-reporter.ts";
+import { CLUSTER_NAMES, SYS_NAMES, type SysValues } from "./sys-values.ts";
 
 interface Watched {
   readonly name: string;

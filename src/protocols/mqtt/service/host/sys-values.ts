@@ -1,6 +1,6 @@
 /** The statistics below `$SYS/broker`, with the MQTT topics and formats that Mosquitto's tools expect. */
-import type { MqttSummary } from "../../model/descriptions.js";
-import type { WireTraffic } from "../session-port.js";
+import type { MqttSummary } from "../../model/descriptions.ts";
+import type { WireTraffic } from "../session-port.ts";
 
 export interface BrokerFacts {
   readonly release: string;

@@ -1,10 +1,10 @@
-import { shown } from "../../../../base/shown.js";
-import { warnOnce } from "../../../../base/warn-once.js";
-import { UNWANTED_CHARACTER } from "../../model/deliverable.js";
-import { isShared, overlap, withoutShare } from "../../model/names.js";
-import { BRIDGE_STATES } from "../message-checks.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import { matchesSys } from "./sys-subscriptions.js";
+import { shown } from "../../../../base/shown.ts";
+import { warnOnce } from "../../../../base/warn-once.ts";
+import { UNWANTED_CHARACTER } from "../../model/deliverable.ts";
+import { isShared, overlap, withoutShare } from "../../model/names.ts";
+import { BRIDGE_STATES } from "../message-checks.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import { matchesSys } from "./sys-subscriptions.ts";
 
 /** Mosquitto's plugins take their commands below this prefix. */
 export const CONTROL_PREFIX = "$CONTROL/";

@@ -1,7 +1,7 @@
 /** Keeps the publishers that await each acknowledgement in one write. */
-import type { Fifo } from "../../../../base/algorithms/fifo.js";
-import type { Clock } from "../../../../base/ports.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
+import type { Fifo } from "../../../../base/algorithms/fifo.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
 
 export interface WaveRecord {
   readonly writer: object;

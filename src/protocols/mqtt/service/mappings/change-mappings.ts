@@ -1,14 +1,14 @@
 /** Lists and replaces the mappings for operators. */
 
-import { type CallContext, ownCall } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { checkTopicName } from "../../../../base/names.js";
-import { requireFeature, topicNotFound } from "../../../../base/refusals.js";
-import { checkNotCompanion } from "../../../../base/topics/companion-topic.js";
-import { abortable } from "../../../../base/waiting.js";
-import { awaitBrokers } from "../../../../server/routing/await-brokers.js";
-import { checkReady } from "../../../../server/routing/topics.js";
+import { type CallContext, ownCall } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { checkTopicName } from "../../../../base/names.ts";
+import { requireFeature, topicNotFound } from "../../../../base/refusals.ts";
+import { checkNotCompanion } from "../../../../base/topics/companion-topic.ts";
+import { abortable } from "../../../../base/waiting.ts";
+import { awaitBrokers } from "../../../../server/routing/await-brokers.ts";
+import { checkReady } from "../../../../server/routing/topics.ts";
 import {
   type ChangedMappings,
   checkLevels,
@@ -16,12 +16,12 @@ import {
   DEFAULT_MQTT_TOPIC,
   type MappingTable,
   setsLevels,
-} from "../../model/mapping.js";
-import type { MappingsChange } from "../../state/mappings/mqtt-info.js";
-import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import { expected } from "../retrying.js";
-import { newSources } from "./new-sources.js";
+} from "../../model/mapping.ts";
+import type { MappingsChange } from "../../state/mappings/mqtt-info.ts";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import { expected } from "../retrying.ts";
+import { newSources } from "./new-sources.ts";
 
 export async function listMappings({ view, mqtt }: MqttRouting): Promise<MappingTable & { dropsDenied: boolean }> {
   checkReady(view);

@@ -1,9 +1,9 @@
-import { pause } from "../../../../base/waiting.js";
-import { mappingLimits } from "../../model/mapping.js";
-import { changeMqtt } from "../../state/mappings/mqtt-admin.js";
-import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import { expected } from "../retrying.js";
+import { pause } from "../../../../base/waiting.ts";
+import { mappingLimits } from "../../model/mapping.ts";
+import { changeMqtt } from "../../state/mappings/mqtt-admin.ts";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import { expected } from "../retrying.ts";
 
 const CHECK_MS = 60_000;
 

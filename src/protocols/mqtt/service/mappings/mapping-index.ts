@@ -1,9 +1,9 @@
-import type { ClusterView } from "../../../../core/cluster/view.js";
-import { DEFAULT_MQTT_TOPIC, type Mapping, mappingLimits, partitionOfName } from "../../model/mapping.js";
-import { covers, overlap, withoutShare } from "../../model/names.js";
-import type { MqttInfo } from "../../state/mappings/mqtt-info.js";
-import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
-import type { Source } from "../mappings-port.js";
+import type { ClusterView } from "../../../../core/cluster/view.ts";
+import { DEFAULT_MQTT_TOPIC, type Mapping, mappingLimits, partitionOfName } from "../../model/mapping.ts";
+import { covers, overlap, withoutShare } from "../../model/names.ts";
+import type { MqttInfo } from "../../state/mappings/mqtt-info.ts";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.ts";
+import type { Source } from "../mappings-port.ts";
 
 type View = Pick<ClusterView, "section" | "topic">;
 type Table = readonly (Mapping & { readonly pattern: RegExp })[];

@@ -1,9 +1,9 @@
-import type { CallContext } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import { listOffsets } from "../../../../server/routing/list-offsets.js";
-import type { SourceTopic } from "../../state/mappings/mqtt-info.js";
-import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
-import type { MqttRouting } from "../mqtt-routing.js";
+import type { CallContext } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { listOffsets } from "../../../../server/routing/list-offsets.ts";
+import type { SourceTopic } from "../../state/mappings/mqtt-info.ts";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
 
 /**
  * Returns the present ends of those named topics that exist and are no sources yet. A new source begins at this end,

@@ -1,7 +1,7 @@
-import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
-import type { Source } from "../mappings-port.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import type { RetainedCalls } from "./retained-calls.js";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.ts";
+import type { Source } from "../mappings-port.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import type { RetainedCalls } from "./retained-calls.ts";
 
 /**
  * Remembers which sources have handed over their messages since the mappings last changed, so that a broker asks each

@@ -1,23 +1,23 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import type { Timer } from "../../../../base/ports.js";
-import { confirm } from "../../../../core/broker/partition/confirm-read.js";
-import { readableOffset } from "../../../../core/broker/readable-range.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import type { CountDropped } from "../../model/losses.js";
-import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
-import { findRows, type NameRange } from "../../state/retained/find-rows.js";
-import { Indexer } from "../../state/retained/indexer.js";
-import { isLive, type Row } from "../../state/retained/name-table.js";
-import { type Copy, DELETED, messageOfValue } from "../../state/retained/retained-entry.js";
-import { retainedLimits } from "../../state/retained/retained-limits.js";
-import { RetainedStore } from "../../state/retained/retained-store.js";
-import { Sweeper } from "../../state/retained/sweeper.js";
-import { fencesBefore } from "../feed/fences-before.js";
-import type { Mappings, Source } from "../mappings-port.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import { expected } from "../retrying.js";
-import type { Arrivals } from "./arrivals.js";
-import { inSteps, Mover } from "./mover.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import { confirm } from "../../../../core/broker/partition/confirm-read.ts";
+import { readableOffset } from "../../../../core/broker/readable-range.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import type { CountDropped } from "../../model/losses.ts";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.ts";
+import { findRows, type NameRange } from "../../state/retained/find-rows.ts";
+import { Indexer } from "../../state/retained/indexer.ts";
+import { isLive, type Row } from "../../state/retained/name-table.ts";
+import { type Copy, DELETED, messageOfValue } from "../../state/retained/retained-entry.ts";
+import { retainedLimits } from "../../state/retained/retained-limits.ts";
+import { RetainedStore } from "../../state/retained/retained-store.ts";
+import { Sweeper } from "../../state/retained/sweeper.ts";
+import { fencesBefore } from "../feed/fences-before.ts";
+import type { Mappings, Source } from "../mappings-port.ts";
+import type { MqttRouting } from "../mqtt-routing.ts";
+import { expected } from "../retrying.ts";
+import type { Arrivals } from "./arrivals.ts";
+import { inSteps, Mover } from "./mover.ts";
 import {
   type AdoptRequest,
   fromSent,
@@ -28,7 +28,7 @@ import {
   type RetainedRecord,
   type RetainedUsage,
   toSent,
-} from "./retained-calls.js";
+} from "./retained-calls.ts";
 
 export interface RetainedParts {
   readonly routing: MqttRouting;

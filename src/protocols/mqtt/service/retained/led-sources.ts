@@ -1,14 +1,14 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { onAbort } from "../../../../base/on-abort.js";
-import { metadataNotRead } from "../../../../base/refusals.js";
-import { findState } from "../../../../core/broker/partition/partition-state.js";
-import type { ViewChange } from "../../../../core/cluster/view.js";
-import { MQTT_UNUSED } from "../../state/mappings/mqtt-info.js";
-import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
-import { RetainedState } from "../../state/retained/retained-state.js";
-import type { Source } from "../mappings-port.js";
-import { LedSource, type RetainedParts } from "./led-source.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { onAbort } from "../../../../base/on-abort.ts";
+import { metadataNotRead } from "../../../../base/refusals.ts";
+import { findState } from "../../../../core/broker/partition/partition-state.ts";
+import type { ViewChange } from "../../../../core/cluster/view.ts";
+import { MQTT_UNUSED } from "../../state/mappings/mqtt-info.ts";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.ts";
+import { RetainedState } from "../../state/retained/retained-state.ts";
+import type { Source } from "../mappings-port.ts";
+import { LedSource, type RetainedParts } from "./led-source.ts";
 
 /**
  * Keeps a `LedSource` for each source that this broker leads, and for each former source that still has retained

@@ -1,12 +1,12 @@
-import { groupBy } from "../../../../base/algorithms/group-by.js";
-import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
-import { nameOf, type Row } from "../../state/retained/name-table.js";
-import { retainedLimits } from "../../state/retained/retained-limits.js";
-import type { RetainedStore } from "../../state/retained/retained-store.js";
-import { fencesBefore } from "../feed/fences-before.js";
-import type { Mappings, Source } from "../mappings-port.js";
-import type { RetainedParts } from "./led-source.js";
-import { toSent } from "./retained-calls.js";
+import { groupBy } from "../../../../base/algorithms/group-by.ts";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.ts";
+import { nameOf, type Row } from "../../state/retained/name-table.ts";
+import { retainedLimits } from "../../state/retained/retained-limits.ts";
+import type { RetainedStore } from "../../state/retained/retained-store.ts";
+import { fencesBefore } from "../feed/fences-before.ts";
+import type { Mappings, Source } from "../mappings-port.ts";
+import type { RetainedParts } from "./led-source.ts";
+import { toSent } from "./retained-calls.ts";
 
 /** With more strays, a walk through the table finds them. */
 const NOTED_MAX = 10_000;

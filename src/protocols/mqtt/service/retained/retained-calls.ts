@@ -1,7 +1,7 @@
 /** The requests to the leader of a source. They are part of the protocol between brokers. */
-import type { NameRange } from "../../state/retained/find-rows.js";
-import type { Copy } from "../../state/retained/retained-entry.js";
-import type { LeaderCall } from "../leader-calls-port.js";
+import type { NameRange } from "../../state/retained/find-rows.ts";
+import type { Copy } from "../../state/retained/retained-entry.ts";
+import type { LeaderCall } from "../leader-calls-port.ts";
 
 /**
  * With this time, a restored message replaces those that were restored before it, and none that this cluster has

@@ -1,10 +1,10 @@
-import { features } from "../../../../base/feature-level.js";
-import { requireFeature } from "../../../../base/refusals.js";
-import type { SectionsAdmin } from "../../../../core/cluster/section-info.js";
-import type { ClusterView } from "../../../../core/cluster/view.js";
-import type { MappingTable } from "../../model/mapping.js";
-import type { MqttCommand } from "./mqtt-info.js";
-import { MqttMappings } from "./mqtt-mappings.js";
+import { features } from "../../../../base/feature-level.ts";
+import { requireFeature } from "../../../../base/refusals.ts";
+import type { SectionsAdmin } from "../../../../core/cluster/section-info.ts";
+import type { ClusterView } from "../../../../core/cluster/view.ts";
+import type { MappingTable } from "../../model/mapping.ts";
+import type { MqttCommand } from "./mqtt-info.ts";
+import { MqttMappings } from "./mqtt-mappings.ts";
 
 interface Controller {
   readonly view: ClusterView;

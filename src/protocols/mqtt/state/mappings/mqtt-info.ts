@@ -1,5 +1,5 @@
 /** The mappings of MQTT topics in the cluster metadata, and the requests that change them. */
-import type { Mapping, MappingTable } from "../../model/mapping.js";
+import type { Mapping, MappingTable } from "../../model/mapping.ts";
 
 /** Mappings that have been replaced. */
 export interface FormerTable {

@@ -1,9 +1,9 @@
-import { QuireError } from "../../../../base/errors.js";
-import { topicNotFound } from "../../../../base/refusals.js";
-import { type Applied, type ApplyContext, NO_CHANGE } from "../../../../core/cluster/metadata/metadata-section.js";
-import type { MetadataSections } from "../../../../core/cluster/metadata/metadata-sections.js";
-import type { ProtocolSection } from "../../../../core/cluster/metadata/protocol-sections.js";
-import type { ClusterView, TopicInfo } from "../../../../core/cluster/view.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { topicNotFound } from "../../../../base/refusals.ts";
+import { type Applied, type ApplyContext, NO_CHANGE } from "../../../../core/cluster/metadata/metadata-section.ts";
+import type { MetadataSections } from "../../../../core/cluster/metadata/metadata-sections.ts";
+import type { ProtocolSection } from "../../../../core/cluster/metadata/protocol-sections.ts";
+import type { ClusterView, TopicInfo } from "../../../../core/cluster/view.ts";
 import {
   DEFAULT_MQTT_TOPIC,
   invalidMappings,
@@ -11,7 +11,7 @@ import {
   type MappingTable,
   mappingLimits,
   WHOLE_NAME,
-} from "../../model/mapping.js";
+} from "../../model/mapping.ts";
 import {
   type DropDenied,
   type ForgetMappings,
@@ -20,7 +20,7 @@ import {
   type SetMappings,
   type SourceTopic,
   type StartMqtt,
-} from "./mqtt-info.js";
+} from "./mqtt-info.ts";
 
 export const mqttOf = (view: Pick<ClusterView, "section">): MqttInfo => view.section(MqttMappings).info;
 

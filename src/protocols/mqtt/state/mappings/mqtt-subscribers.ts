@@ -3,24 +3,24 @@
  * from the record index.
  */
 
-import { QuireError } from "../../../../base/errors.js";
-import { limits } from "../../../../base/limits.js";
-import { zeroedBuffer } from "../../../../base/own-buffer.js";
-import type { JobOptions } from "../../../../base/queues/job-options.js";
-import { Compression } from "../../../../base/records/record-batch.js";
-import type { LeaderServices } from "../../../../core/broker/leader-services.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { limits } from "../../../../base/limits.ts";
+import { zeroedBuffer } from "../../../../base/own-buffer.ts";
+import type { JobOptions } from "../../../../base/queues/job-options.ts";
+import { Compression } from "../../../../base/records/record-batch.ts";
+import type { LeaderServices } from "../../../../core/broker/leader-services.ts";
 import {
   type BatchWithJobs,
   changesOrder,
   type KeyedRecord,
   type Subscribers,
-} from "../../../../core/broker/write/subscribers.js";
-import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../model/mapping.js";
-import { nameOfKey } from "../../model/message-record.js";
-import type { MqttConfig } from "../../model/mqtt-settings.js";
-import { covers } from "../../model/names.js";
-import type { MqttInfo } from "./mqtt-info.js";
-import { mqttOf } from "./mqtt-mappings.js";
+} from "../../../../core/broker/write/subscribers.ts";
+import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../model/mapping.ts";
+import { nameOfKey } from "../../model/message-record.ts";
+import type { MqttConfig } from "../../model/mqtt-settings.ts";
+import { covers } from "../../model/names.ts";
+import type { MqttInfo } from "./mqtt-info.ts";
+import { mqttOf } from "./mqtt-mappings.ts";
 
 const CODECS = ["gzip", "lz4", "zstd"] as const;
 /** Every codec shrinks these bytes once it is loaded. */

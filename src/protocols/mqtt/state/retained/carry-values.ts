@@ -1,14 +1,14 @@
 /** Frees the segments whose records are gone, by copying their remaining values to the end of the log. */
 
-import { KIB, MIB } from "../../../../base/limits.js";
-import { ByteReader } from "../../../../core/broker/formats/bytes.js";
-import { firstPosition } from "../../../../core/broker/formats/first-position.js";
-import { wholeLogOf } from "../../../../core/broker/tiers/state/whole-log.js";
-import type { SegmentInfo } from "../../../../core/storage/log.js";
-import type { Row } from "./name-table.js";
-import { readChange, readProgress, withValue } from "./retained-entry.js";
-import { retainedLimits } from "./retained-limits.js";
-import type { RetainedStore } from "./retained-store.js";
+import { KIB, MIB } from "../../../../base/limits.ts";
+import { ByteReader } from "../../../../core/broker/formats/bytes.ts";
+import { firstPosition } from "../../../../core/broker/formats/first-position.ts";
+import { wholeLogOf } from "../../../../core/broker/tiers/state/whole-log.ts";
+import type { SegmentInfo } from "../../../../core/storage/log.ts";
+import type { Row } from "./name-table.ts";
+import { readChange, readProgress, withValue } from "./retained-entry.ts";
+import { retainedLimits } from "./retained-limits.ts";
+import type { RetainedStore } from "./retained-store.ts";
 
 /**
  * A copy must free this many times its size. With 2, the chunks of a compacted topic and the copies could cause each

@@ -1,6 +1,6 @@
 /** Finds the names that match a filter. After a name that does not match, the search jumps to the next key that may. */
-import { keyOf, type NameTable, nameOf, type Row, successorOf } from "./name-table.js";
-import { retainedLimits } from "./retained-limits.js";
+import { keyOf, type NameTable, nameOf, type Row, successorOf } from "./name-table.ts";
+import { retainedLimits } from "./retained-limits.ts";
 
 export interface NameRange {
   /** Absent for all names, including those that begin with `$`. */

@@ -1,17 +1,17 @@
-import { QuireError } from "../../../../base/errors.js";
-import { offset as toOffset } from "../../../../base/ids.js";
-import { limits } from "../../../../base/limits.js";
-import { BodyFormat, type Frame, hasPlainBody, isCompressed } from "../../../../base/records/frame.js";
-import { decodeExpiries, encodeExpiries } from "../../../../core/broker/formats/job-expiries.js";
-import type { Cursor } from "../../../../core/broker/read/cursor.js";
-import { earliestOffset, readableOffset } from "../../../../core/broker/readable-range.js";
-import { storedParts } from "../../../../core/broker/tiers/state/needs.js";
-import type { CountDropped } from "../../model/losses.js";
-import type { StoredMessage } from "../../model/message.js";
-import { expiryHeader, MqttHeader, messageOfRecord } from "../../model/message-record.js";
-import { type Copy, copyOfMessage, messageOfValue } from "./retained-entry.js";
-import { retainedLimits } from "./retained-limits.js";
-import type { RetainedStore } from "./retained-store.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { offset as toOffset } from "../../../../base/ids.ts";
+import { limits } from "../../../../base/limits.ts";
+import { BodyFormat, type Frame, hasPlainBody, isCompressed } from "../../../../base/records/frame.ts";
+import { decodeExpiries, encodeExpiries } from "../../../../core/broker/formats/job-expiries.ts";
+import type { Cursor } from "../../../../core/broker/read/cursor.ts";
+import { earliestOffset, readableOffset } from "../../../../core/broker/readable-range.ts";
+import { storedParts } from "../../../../core/broker/tiers/state/needs.ts";
+import type { CountDropped } from "../../model/losses.ts";
+import type { StoredMessage } from "../../model/message.ts";
+import { expiryHeader, MqttHeader, messageOfRecord } from "../../model/message-record.ts";
+import { type Copy, copyOfMessage, messageOfValue } from "./retained-entry.ts";
+import { retainedLimits } from "./retained-limits.ts";
+import type { RetainedStore } from "./retained-store.ts";
 
 export interface IndexerOptions {
   /** Returns the offset from which records are messages; infinity if the partition is no source. */

@@ -1,6 +1,6 @@
-import { ownCopy } from "../../../../base/own-buffer.js";
-import { ByteReader, ByteWriter } from "../../../../core/broker/formats/bytes.js";
-import { firstPosition } from "../../../../core/broker/formats/first-position.js";
+import { ownCopy } from "../../../../base/own-buffer.ts";
+import { ByteReader, ByteWriter } from "../../../../core/broker/formats/bytes.ts";
+import { firstPosition } from "../../../../core/broker/formats/first-position.ts";
 
 /** A key has one character for each byte of a name in UTF-8, so that keys compare like the stored bytes. */
 export const keyOf = (name: string): string => (isAscii(name) ? name : Buffer.from(name).toString("latin1"));

@@ -1,10 +1,10 @@
 /** The format of `retainedMessages` entries: the partition's `Progress`, and then changes. */
 
-import type { ByteReader, ByteWriter } from "../../../../core/broker/formats/bytes.js";
-import type { RecordCodec } from "../../../../core/broker/formats/record-codec.js";
-import { expiryOf, type StoredMessage } from "../../model/message.js";
-import { messageOfRecord } from "../../model/message-record.js";
-import { keyOf, type Row, type Version } from "./name-table.js";
+import type { ByteReader, ByteWriter } from "../../../../core/broker/formats/bytes.ts";
+import type { RecordCodec } from "../../../../core/broker/formats/record-codec.ts";
+import { expiryOf, type StoredMessage } from "../../model/message.ts";
+import { messageOfRecord } from "../../model/message-record.ts";
+import { keyOf, type Row, type Version } from "./name-table.ts";
 
 export interface Progress {
   /**

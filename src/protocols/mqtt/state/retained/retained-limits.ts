@@ -1,6 +1,6 @@
-import { assert } from "../../../../base/assert.js";
-import { KIB, MIB } from "../../../../base/limits.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
+import { assert } from "../../../../base/assert.ts";
+import { KIB, MIB } from "../../../../base/limits.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
 
 /** Only leaders apply these limits, so a change needs no feature level. */
 export const retainedLimits = {

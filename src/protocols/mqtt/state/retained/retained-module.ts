@@ -1,6 +1,6 @@
-import { EntryKind } from "../../../../base/records/entry-kind.js";
-import type { PartitionModule } from "../../../../core/broker/partition/partition-module.js";
-import { RetainedState } from "./retained-state.js";
+import { EntryKind } from "../../../../base/records/entry-kind.ts";
+import type { PartitionModule } from "../../../../core/broker/partition/partition-module.ts";
+import { RetainedState } from "./retained-state.ts";
 
 export const mqttRetainedModule: PartitionModule = {
   name: "mqtt-retained",

@@ -1,8 +1,8 @@
-import type { Frame } from "../../../../base/records/frame.js";
-import { ByteReader, ByteWriter } from "../../../../core/broker/formats/bytes.js";
-import type { ModuleState } from "../../../../core/broker/partition/partition-module.js";
-import { NameTable } from "./name-table.js";
-import { type Progress, readChange, readProgress, writeProgress } from "./retained-entry.js";
+import type { Frame } from "../../../../base/records/frame.ts";
+import { ByteReader, ByteWriter } from "../../../../core/broker/formats/bytes.ts";
+import type { ModuleState } from "../../../../core/broker/partition/partition-module.ts";
+import { NameTable } from "./name-table.ts";
+import { type Progress, readChange, readProgress, writeProgress } from "./retained-entry.ts";
 
 const NO_PROGRESS: Progress = { revision: 0, indexedTo: 0, firstIndex: 0, homeVersion: -1 };
 

@@ -1,18 +1,18 @@
-import { groupBy } from "../../../../base/algorithms/group-by.js";
-import { Slots, withSlot } from "../../../../base/algorithms/slots.js";
-import { assert } from "../../../../base/assert.js";
-import { QuireError } from "../../../../base/errors.js";
-import { logIndex } from "../../../../base/ids.js";
-import { ByteWriter } from "../../../../core/broker/formats/bytes.js";
-import { corruptEntry } from "../../../../core/broker/formats/corrupt-entry.js";
-import type { LeaderServices } from "../../../../core/broker/leader-services.js";
-import { PartitionState } from "../../../../core/broker/partition/partition-state.js";
-import { historyOf } from "../../../../core/broker/tiers/state/history-of.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import { EntryKind, type Leadership, type Replica } from "../../../../core/replica/replica-ports.js";
-import type { CountDropped } from "../../model/losses.js";
-import { findRows } from "./find-rows.js";
-import type { Row } from "./name-table.js";
+import { groupBy } from "../../../../base/algorithms/group-by.ts";
+import { Slots, withSlot } from "../../../../base/algorithms/slots.ts";
+import { assert } from "../../../../base/assert.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { logIndex } from "../../../../base/ids.ts";
+import { ByteWriter } from "../../../../core/broker/formats/bytes.ts";
+import { corruptEntry } from "../../../../core/broker/formats/corrupt-entry.ts";
+import type { LeaderServices } from "../../../../core/broker/leader-services.ts";
+import { PartitionState } from "../../../../core/broker/partition/partition-state.ts";
+import { historyOf } from "../../../../core/broker/tiers/state/history-of.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import { EntryKind, type Leadership, type Replica } from "../../../../core/replica/replica-ports.ts";
+import type { CountDropped } from "../../model/losses.ts";
+import { findRows } from "./find-rows.ts";
+import type { Row } from "./name-table.ts";
 import {
   type Change,
   type Copy,
@@ -21,9 +21,9 @@ import {
   withValue,
   writeChange,
   writeProgress,
-} from "./retained-entry.js";
-import { retainedLimits } from "./retained-limits.js";
-import { RetainedState } from "./retained-state.js";
+} from "./retained-entry.ts";
+import { retainedLimits } from "./retained-limits.ts";
+import { RetainedState } from "./retained-state.ts";
 
 export interface RetainedStoreOptions {
   readonly local: LeaderServices;

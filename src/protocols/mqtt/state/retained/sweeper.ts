@@ -1,7 +1,7 @@
-import { carryValues, heldSegments } from "./carry-values.js";
-import type { Row } from "./name-table.js";
-import { retainedLimits } from "./retained-limits.js";
-import type { RetainedStore } from "./retained-store.js";
+import { carryValues, heldSegments } from "./carry-values.ts";
+import type { Row } from "./name-table.ts";
+import { retainedLimits } from "./retained-limits.ts";
+import type { RetainedStore } from "./retained-store.ts";
 
 /** A sweep visits every row, so a large table rests longer between two of them: a minute for a million rows. */
 const REST_MS_PER_ROW = 0.06;

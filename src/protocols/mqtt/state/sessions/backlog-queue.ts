@@ -1,6 +1,6 @@
-import { IndexedHeap } from "../../../../base/algorithms/indexed-heap.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { Subscription } from "./match-list.js";
+import { IndexedHeap } from "../../../../base/algorithms/indexed-heap.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { Subscription } from "./match-list.ts";
 
 interface Head {
   readonly subscription: Subscription;

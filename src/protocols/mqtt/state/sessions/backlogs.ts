@@ -1,11 +1,11 @@
-import { groupBy } from "../../../../base/algorithms/group-by.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { DropReason } from "../../model/losses.js";
-import type { Grant } from "../../model/subscription.js";
-import type { BacklogQueue } from "./backlog-queue.js";
-import type { Ledger } from "./ledger.js";
-import { MatchList, type Subscriber, Subscription, Track } from "./match-list.js";
-import type { Cut, Matches, Place, StepOf } from "./steps.js";
+import { groupBy } from "../../../../base/algorithms/group-by.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { DropReason } from "../../model/losses.ts";
+import type { Grant } from "../../model/subscription.ts";
+import type { BacklogQueue } from "./backlog-queue.ts";
+import type { Ledger } from "./ledger.ts";
+import { MatchList, type Subscriber, Subscription, Track } from "./match-list.ts";
+import type { Cut, Matches, Place, StepOf } from "./steps.ts";
 
 interface Cursor {
   readonly subscription: Subscription;

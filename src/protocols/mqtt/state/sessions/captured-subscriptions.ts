@@ -1,6 +1,6 @@
 /** Copies subscriptions at the start of a snapshot, which is then encoded while they change. */
-import type { Grant } from "../../model/subscription.js";
-import type { MatchList, Subscription } from "./match-list.js";
+import type { Grant } from "../../model/subscription.ts";
+import type { MatchList, Subscription } from "./match-list.ts";
 
 /**
  * The index of a list, the grant, and the position in each of the list's tracks if it has any. 0 stands for the oldest

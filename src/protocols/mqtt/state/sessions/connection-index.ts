@@ -1,4 +1,4 @@
-import type { ConnectionId } from "./steps.js";
+import type { ConnectionId } from "./steps.ts";
 
 /** The sessions or members that are online, by their connections. */
 export class ConnectionIndex<Holder> {

@@ -1,11 +1,11 @@
-import { KIB } from "../../../../base/limits.js";
-import type { Frame } from "../../../../base/records/frame.js";
-import type { Sliced } from "../../../../base/scheduler/sliced.js";
-import { decodeSteps } from "../../../../core/broker/formats/steps-codec.js";
-import type { ModuleState } from "../../../../core/broker/partition/partition-module.js";
-import type { Refusal, Step } from "./steps.js";
-import { Tables } from "./tables.js";
-import { decodeTables, decodeTablesInSlices, encodeTables, encodeTablesInSlices } from "./tables-snapshot.js";
+import { KIB } from "../../../../base/limits.ts";
+import type { Frame } from "../../../../base/records/frame.ts";
+import type { Sliced } from "../../../../base/scheduler/sliced.ts";
+import { decodeSteps } from "../../../../core/broker/formats/steps-codec.ts";
+import type { ModuleState } from "../../../../core/broker/partition/partition-module.ts";
+import type { Refusal, Step } from "./steps.ts";
+import { Tables } from "./tables.ts";
+import { decodeTables, decodeTablesInSlices, encodeTables, encodeTablesInSlices } from "./tables-snapshot.ts";
 
 /** A state below this accounted size is encoded within a few milliseconds. */
 const SLICED_BYTES_MIN = 256 * KIB;

@@ -1,13 +1,13 @@
-import { without } from "../../../../base/algorithms/without.js";
-import type { DropReason } from "../../model/losses.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import { isShared } from "../../model/names.js";
-import { splitByIdentifier } from "../../model/subscription.js";
-import { BacklogQueue } from "./backlog-queue.js";
-import type { Backlogs } from "./backlogs.js";
-import { bytesOf, bytesOfFilter, type Ledger } from "./ledger.js";
-import type { InflightMessage, Refusal, ScanProgress, StepOf } from "./steps.js";
-import { packetIdOf, type StoredSession } from "./stored-session.js";
+import { without } from "../../../../base/algorithms/without.ts";
+import type { DropReason } from "../../model/losses.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
+import { isShared } from "../../model/names.ts";
+import { splitByIdentifier } from "../../model/subscription.ts";
+import { BacklogQueue } from "./backlog-queue.ts";
+import type { Backlogs } from "./backlogs.ts";
+import { bytesOf, bytesOfFilter, type Ledger } from "./ledger.ts";
+import type { InflightMessage, Refusal, ScanProgress, StepOf } from "./steps.ts";
+import { packetIdOf, type StoredSession } from "./stored-session.ts";
 
 type Unbound = Omit<InflightMessage, "serial">;
 

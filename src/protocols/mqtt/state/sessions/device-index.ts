@@ -1,5 +1,5 @@
-import { SetsByKey } from "../../../../base/algorithms/sets-by-key.js";
-import type { Device } from "./steps.js";
+import { SetsByKey } from "../../../../base/algorithms/sets-by-key.ts";
+import type { Device } from "./steps.ts";
 
 /** A state that more wills of one coordinator share is that of a fleet, and identifies no device. */
 const STATE_WILLS_MAX = 8;

@@ -1,7 +1,7 @@
-import { treeBytesOf } from "../../model/filter-tree.js";
-import type { CountDropped, DropReason } from "../../model/losses.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { ConnectionId, InflightMessage, SharedDelivery } from "./steps.js";
+import { treeBytesOf } from "../../model/filter-tree.ts";
+import type { CountDropped, DropReason } from "../../model/losses.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
+import type { ConnectionId, InflightMessage, SharedDelivery } from "./steps.ts";
 
 export type EvictionReason = "taken over" | "deleted" | "abandoned";
 

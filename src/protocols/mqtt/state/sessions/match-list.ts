@@ -1,7 +1,7 @@
-import { without } from "../../../../base/algorithms/without.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { type Grant, grantedQos } from "../../model/subscription.js";
-import { OffsetRuns } from "./offset-runs.js";
+import { without } from "../../../../base/algorithms/without.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { type Grant, grantedQos } from "../../model/subscription.ts";
+import { OffsetRuns } from "./offset-runs.ts";
 
 /** A session or a shared group. */
 export interface Subscriber {

@@ -1,6 +1,6 @@
-import { EntryKind } from "../../../../base/records/entry-kind.js";
-import type { PartitionModule } from "../../../../core/broker/partition/partition-module.js";
-import { CoordinatorState } from "./coordinator-state.js";
+import { EntryKind } from "../../../../base/records/entry-kind.ts";
+import type { PartitionModule } from "../../../../core/broker/partition/partition-module.ts";
+import { CoordinatorState } from "./coordinator-state.ts";
 
 /** `service/coordinator` manages the partitions that this broker leads. */
 export const mqttSessionsModule: PartitionModule = {

@@ -1,8 +1,8 @@
-import { SetsByKey } from "../../../../base/algorithms/sets-by-key.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { DeviceIndex } from "./device-index.js";
-import { bytesOf, type Ledger } from "./ledger.js";
-import type { OutboxBatch, PendingPublish, StepOf } from "./steps.js";
+import { SetsByKey } from "../../../../base/algorithms/sets-by-key.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { DeviceIndex } from "./device-index.ts";
+import { bytesOf, type Ledger } from "./ledger.ts";
+import type { OutboxBatch, PendingPublish, StepOf } from "./steps.ts";
 
 export interface OutboxEntry extends PendingPublish {
   readonly serial: number;

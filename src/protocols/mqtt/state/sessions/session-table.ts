@@ -1,12 +1,12 @@
-import { without } from "../../../../base/algorithms/without.js";
-import type { DropReason } from "../../model/losses.js";
-import { ConnectionIndex } from "./connection-index.js";
-import type { Deliveries } from "./deliveries.js";
-import { DeviceIndex } from "./device-index.js";
-import { bytesOf, type EvictionReason, type Ledger } from "./ledger.js";
-import type { PublishOutbox } from "./publish-outbox.js";
-import type { IncomingMessage, Newcomer, Refusal, StepOf, Will } from "./steps.js";
-import { type Connection, StoredSession } from "./stored-session.js";
+import { without } from "../../../../base/algorithms/without.ts";
+import type { DropReason } from "../../model/losses.ts";
+import { ConnectionIndex } from "./connection-index.ts";
+import type { Deliveries } from "./deliveries.ts";
+import { DeviceIndex } from "./device-index.ts";
+import { bytesOf, type EvictionReason, type Ledger } from "./ledger.ts";
+import type { PublishOutbox } from "./publish-outbox.ts";
+import type { IncomingMessage, Newcomer, Refusal, StepOf, Will } from "./steps.ts";
+import { type Connection, StoredSession } from "./stored-session.ts";
 
 /** The lives of the sessions of a coordinator: connections, wills, expiry, and incoming messages with QoS 2. */
 export class SessionTable {

@@ -1,9 +1,9 @@
-import { Fifo } from "../../../../base/algorithms/fifo.js";
-import type { Backlogs } from "./backlogs.js";
-import { ConnectionIndex } from "./connection-index.js";
-import { bytesOf, bytesOfFilter, type EvictionReason, type Ledger } from "./ledger.js";
-import type { Subscriber, Subscription } from "./match-list.js";
-import type { ConnectionId, Membership, Place, Refusal, SharedDelivery, StepOf } from "./steps.js";
+import { Fifo } from "../../../../base/algorithms/fifo.ts";
+import type { Backlogs } from "./backlogs.ts";
+import { ConnectionIndex } from "./connection-index.ts";
+import { bytesOf, bytesOfFilter, type EvictionReason, type Ledger } from "./ledger.ts";
+import type { Subscriber, Subscription } from "./match-list.ts";
+import type { ConnectionId, Membership, Place, Refusal, SharedDelivery, StepOf } from "./steps.ts";
 
 export interface Member {
   readonly group: SharedGroup;

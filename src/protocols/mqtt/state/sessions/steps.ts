@@ -3,9 +3,9 @@
  * 0.3.0: `seat` is the number of a connection, `parcel` a pending publish, `loans` are shared deliveries, and `ship`
  * and `shipped` begin and end a batch of the outbox.
  */
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { Grant } from "../../model/subscription.js";
-import type { RestoreStep } from "./backup/restore-steps.js";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { Grant } from "../../model/subscription.ts";
+import type { RestoreStep } from "./backup/restore-steps.ts";
 
 /** A record in a source. */
 export interface Place {

@@ -1,8 +1,8 @@
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { Grant } from "../../model/subscription.js";
-import type { BacklogQueue } from "./backlog-queue.js";
-import type { Subscriber, Subscription } from "./match-list.js";
-import type { ConnectionId, InflightMessage, Scan, Will } from "./steps.js";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
+import type { Grant } from "../../model/subscription.ts";
+import type { BacklogQueue } from "./backlog-queue.ts";
+import type { Subscriber, Subscription } from "./match-list.ts";
+import type { ConnectionId, InflightMessage, Scan, Will } from "./steps.ts";
 
 export interface Connection extends ConnectionId {
   readonly epoch: number;

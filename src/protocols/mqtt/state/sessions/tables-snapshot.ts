@@ -1,19 +1,19 @@
 /** The snapshot of a coordinator, as JSON. It keeps every order on which a later step depends. */
 
-import { parseJsonInSlices } from "../../../../base/algorithms/parse-json-in-slices.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { finish, mapSliced, type Sliced, scan, visitEach } from "../../../../base/scheduler/sliced.js";
-import { jsonInSlices, SavedRows, type Saving } from "../../../../core/cluster/metadata/saved-rows.js";
-import type { RestoreState } from "./backup/restores.js";
-import { CapturedSubscriptions, type SubscriptionRow } from "./captured-subscriptions.js";
-import type { Ledger } from "./ledger.js";
-import { type MatchList, type Subscription, Track } from "./match-list.js";
-import { OffsetRuns } from "./offset-runs.js";
-import type { OutboxEntry, PublishOutbox } from "./publish-outbox.js";
-import type { Member, SharedGroup } from "./shared-groups.js";
-import type { Cut, InflightMessage, Matches, OutboxBatch, Place, Scan, SharedDelivery, Will } from "./steps.js";
-import { type Connection, packetIdOf, type Share, StoredSession } from "./stored-session.js";
-import { Tables } from "./tables.js";
+import { parseJsonInSlices } from "../../../../base/algorithms/parse-json-in-slices.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { finish, mapSliced, type Sliced, scan, visitEach } from "../../../../base/scheduler/sliced.ts";
+import { jsonInSlices, SavedRows, type Saving } from "../../../../core/cluster/metadata/saved-rows.ts";
+import type { RestoreState } from "./backup/restores.ts";
+import { CapturedSubscriptions, type SubscriptionRow } from "./captured-subscriptions.ts";
+import type { Ledger } from "./ledger.ts";
+import { type MatchList, type Subscription, Track } from "./match-list.ts";
+import { OffsetRuns } from "./offset-runs.ts";
+import type { OutboxEntry, PublishOutbox } from "./publish-outbox.ts";
+import type { Member, SharedGroup } from "./shared-groups.ts";
+import type { Cut, InflightMessage, Matches, OutboxBatch, Place, Scan, SharedDelivery, Will } from "./steps.ts";
+import { type Connection, packetIdOf, type Share, StoredSession } from "./stored-session.ts";
+import { Tables } from "./tables.ts";
 
 interface RareFields {
   readonly connection: Connection | undefined;

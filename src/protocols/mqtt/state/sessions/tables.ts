@@ -1,13 +1,13 @@
-import { unreachable } from "../../../../base/assert.js";
-import { Backlogs } from "./backlogs.js";
-import { Restores } from "./backup/restores.js";
-import { Deliveries } from "./deliveries.js";
-import { Ledger } from "./ledger.js";
-import { PublishOutbox } from "./publish-outbox.js";
-import { SessionTable } from "./session-table.js";
-import { type Member, SharedGroup, SharedGroups } from "./shared-groups.js";
-import { type HostStep, type LeaderStep, messagesOf, type Refusal, type Step, type StepOf } from "./steps.js";
-import type { StoredSession } from "./stored-session.js";
+import { unreachable } from "../../../../base/assert.ts";
+import { Backlogs } from "./backlogs.ts";
+import { Restores } from "./backup/restores.ts";
+import { Deliveries } from "./deliveries.ts";
+import { Ledger } from "./ledger.ts";
+import { PublishOutbox } from "./publish-outbox.ts";
+import { SessionTable } from "./session-table.ts";
+import { type Member, SharedGroup, SharedGroups } from "./shared-groups.ts";
+import { type HostStep, type LeaderStep, messagesOf, type Refusal, type Step, type StepOf } from "./steps.ts";
+import type { StoredSession } from "./stored-session.ts";
 
 /** The parts of a coordinator's state, and the part that applies each step. */
 export class Tables {

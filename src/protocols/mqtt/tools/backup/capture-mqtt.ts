@@ -3,20 +3,20 @@
  * partitions.
  */
 
-import { QuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { KIB } from "../../../../base/limits.js";
-import { MQTT_PARTITIONS } from "../../../../base/topics/coordinator-topic.js";
-import type { BackupPartition } from "../../../../client/backup/backup-calls.js";
-import type { PartRun } from "../../../../tools/backup/backup-part.js";
-import { placesOf } from "../../../../tools/backup/capture.js";
-import { forEachLimited } from "../../../../tools/backup/for-each-limited.js";
-import { mqttKey, type SavedFile } from "../../../../tools/backup/manifest.js";
-import { saveFile } from "../../../../tools/backup/save-file.js";
-import { MqttBackupCalls } from "../../client/mqtt-backup-calls.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import { isKnownToDrop } from "../dropping-kind.js";
-import type { CoordinatorBackup, MqttBackup, RetainedBackup } from "./saved-mqtt.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { KIB } from "../../../../base/limits.ts";
+import { MQTT_PARTITIONS } from "../../../../base/topics/coordinator-topic.ts";
+import type { BackupPartition } from "../../../../client/backup/backup-calls.ts";
+import type { PartRun } from "../../../../tools/backup/backup-part.ts";
+import { placesOf } from "../../../../tools/backup/capture.ts";
+import { forEachLimited } from "../../../../tools/backup/for-each-limited.ts";
+import { mqttKey, type SavedFile } from "../../../../tools/backup/manifest.ts";
+import { saveFile } from "../../../../tools/backup/save-file.ts";
+import { MqttBackupCalls } from "../../client/mqtt-backup-calls.ts";
+import { mqttLimits } from "../../model/mqtt-limits.ts";
+import { isKnownToDrop } from "../dropping-kind.ts";
+import type { CoordinatorBackup, MqttBackup, RetainedBackup } from "./saved-mqtt.ts";
 
 const FILE_BYTES = 512 * KIB;
 const EXPORTS_AT_ONCE = 4;

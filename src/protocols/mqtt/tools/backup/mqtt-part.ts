@@ -1,15 +1,15 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { features } from "../../../../base/feature-level.js";
-import { plural } from "../../../../base/text/format.js";
-import type { BackupPart, PartReport } from "../../../../tools/backup/backup-part.js";
-import { mqttKey } from "../../../../tools/backup/manifest.js";
-import type { RestorePoint } from "../../../../tools/backup/restore-point.js";
-import { setsLevels } from "../../model/mapping.js";
-import { DROPPING } from "../dropping-kind.js";
-import { captureMqtt } from "./capture-mqtt.js";
-import { hasMqtt, planMqtt } from "./plan-mqtt.js";
-import { restoreMqtt } from "./restore-mqtt.js";
-import { type CoordinatorBackup, type MqttBackup, type MqttTopicBackup, mqttIn } from "./saved-mqtt.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { features } from "../../../../base/feature-level.ts";
+import { plural } from "../../../../base/text/format.ts";
+import type { BackupPart, PartReport } from "../../../../tools/backup/backup-part.ts";
+import { mqttKey } from "../../../../tools/backup/manifest.ts";
+import type { RestorePoint } from "../../../../tools/backup/restore-point.ts";
+import { setsLevels } from "../../model/mapping.ts";
+import { DROPPING } from "../dropping-kind.ts";
+import { captureMqtt } from "./capture-mqtt.ts";
+import { hasMqtt, planMqtt } from "./plan-mqtt.ts";
+import { restoreMqtt } from "./restore-mqtt.ts";
+import { type CoordinatorBackup, type MqttBackup, type MqttTopicBackup, mqttIn } from "./saved-mqtt.ts";
 
 export const mqttPart: BackupPart = {
   field: "mqtt",

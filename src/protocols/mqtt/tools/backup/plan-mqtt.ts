@@ -3,14 +3,14 @@
  * cluster.
  */
 
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import type { Quire } from "../../../../client/index.js";
-import { sha256 } from "../../../../tools/backup/document.js";
-import { Milestone } from "../../../../tools/backup/milestones.js";
-import type { TopicPoint } from "../../../../tools/backup/restore-point.js";
-import { MqttBackupCalls } from "../../client/mqtt-backup-calls.js";
-import { DEFAULT_MQTT_TOPIC, type Mapping, type MappingTable } from "../../model/mapping.js";
-import type { CoordinatorBackup, MqttBackup, MqttTopicBackup } from "./saved-mqtt.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import type { Quire } from "../../../../client/index.ts";
+import { sha256 } from "../../../../tools/backup/document.ts";
+import { Milestone } from "../../../../tools/backup/milestones.ts";
+import type { TopicPoint } from "../../../../tools/backup/restore-point.ts";
+import { MqttBackupCalls } from "../../client/mqtt-backup-calls.ts";
+import { DEFAULT_MQTT_TOPIC, type Mapping, type MappingTable } from "../../model/mapping.ts";
+import type { CoordinatorBackup, MqttBackup, MqttTopicBackup } from "./saved-mqtt.ts";
 
 /** The parts of a `PlannedTopic` that matter here. */
 export interface MqttTarget {

@@ -1,15 +1,15 @@
 /** Carries out an `MqttPlan` after the records are restored. Every step can be repeated. */
 
-import { features, supports } from "../../../../base/feature-level.js";
-import type { Quire } from "../../../../client/index.js";
-import type { Destination } from "../../../../tools/backup/destination.js";
-import { forEachLimited } from "../../../../tools/backup/for-each-limited.js";
-import { chainName, mqttKey, type SavedFile } from "../../../../tools/backup/manifest.js";
-import { addMilestone, Milestone } from "../../../../tools/backup/milestones.js";
-import { MqttBackupCalls } from "../../client/mqtt-backup-calls.js";
-import type { SavedRow } from "../../state/sessions/backup/saved-rows.js";
-import { type MqttPlan, sessionOrigin } from "./plan-mqtt.js";
-import type { CoordinatorBackup } from "./saved-mqtt.js";
+import { features, supports } from "../../../../base/feature-level.ts";
+import type { Quire } from "../../../../client/index.ts";
+import type { Destination } from "../../../../tools/backup/destination.ts";
+import { forEachLimited } from "../../../../tools/backup/for-each-limited.ts";
+import { chainName, mqttKey, type SavedFile } from "../../../../tools/backup/manifest.ts";
+import { addMilestone, Milestone } from "../../../../tools/backup/milestones.ts";
+import { MqttBackupCalls } from "../../client/mqtt-backup-calls.ts";
+import type { SavedRow } from "../../state/sessions/backup/saved-rows.ts";
+import { type MqttPlan, sessionOrigin } from "./plan-mqtt.ts";
+import type { CoordinatorBackup } from "./saved-mqtt.ts";
 
 interface Run {
   readonly calls: MqttBackupCalls;

@@ -1,6 +1,6 @@
 /** MQTT's part of a manifest. */
-import type { Manifest, SavedFile } from "../../../../tools/backup/manifest.js";
-import type { MappingTable } from "../../model/mapping.js";
+import type { Manifest, SavedFile } from "../../../../tools/backup/manifest.ts";
+import type { MappingTable } from "../../model/mapping.ts";
 
 export interface RetainedBackup {
   /** The files reflect all records before this offset, and perhaps later ones. */

@@ -1,17 +1,17 @@
 /** The command `quire mqtt import`, for the users and rules of a Mosquitto. */
-import { isStoredName, STORED_NAMES } from "../../../../base/access/access-names.js";
-import { QuireError } from "../../../../base/errors.js";
-import { formatCount } from "../../../../base/text/format.js";
-import { command } from "../../../../cli/command-line/command.js";
-import { ExitCode } from "../../../../cli/command-line/exit-codes.js";
-import { connectionOptions, withQuire } from "../../../../cli/options/connection.js";
-import { readTextFile } from "../../../../cli/options/read-text-file.js";
-import { dryRunOption, jsonOption, passwordsOnlyOption } from "../../../../cli/options/shared-options.js";
-import { importText } from "../../../../cli/output/import-text.js";
-import { print, printJson, printMessage } from "../../../../cli/output/print.js";
-import { showProgressBar } from "../../../../cli/output/progress-bar.js";
-import { importMosquitto, importPasswords } from "../import/import-mosquitto.js";
-import { readAclFile, readPasswordFile } from "../import/mosquitto-files.js";
+import { isStoredName, STORED_NAMES } from "../../../../base/access/access-names.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { formatCount } from "../../../../base/text/format.ts";
+import { command } from "../../../../cli/command-line/command.ts";
+import { ExitCode } from "../../../../cli/command-line/exit-codes.ts";
+import { connectionOptions, withQuire } from "../../../../cli/options/connection.ts";
+import { readTextFile } from "../../../../cli/options/read-text-file.ts";
+import { dryRunOption, jsonOption, passwordsOnlyOption } from "../../../../cli/options/shared-options.ts";
+import { importText } from "../../../../cli/output/import-text.ts";
+import { print, printJson, printMessage } from "../../../../cli/output/print.ts";
+import { showProgressBar } from "../../../../cli/output/progress-bar.ts";
+import { importMosquitto, importPasswords } from "../import/import-mosquitto.ts";
+import { readAclFile, readPasswordFile } from "../import/mosquitto-files.ts";
 
 const read = async <File>(
   path: string | undefined,

@@ -1,12 +1,12 @@
 /** The commands that show and change the mappings of MQTT topics. */
 
-import { printable } from "../../../../base/text/fit-text.js";
-import { command } from "../../../../cli/command-line/command.js";
-import { type ConnectionArgs, connectionOptions, withQuire } from "../../../../cli/options/connection.js";
-import { jsonOption } from "../../../../cli/options/shared-options.js";
-import { print, printJson, printMessage, table } from "../../../../cli/output/print.js";
-import type { ChangedMqttMappings, MqttAdmin, MqttMappings, Quire } from "../../../../client/index.js";
-import { DEFAULT_MQTT_TOPIC, mappingLimits, parseLevels } from "../../model/mapping.js";
+import { printable } from "../../../../base/text/fit-text.ts";
+import { command } from "../../../../cli/command-line/command.ts";
+import { type ConnectionArgs, connectionOptions, withQuire } from "../../../../cli/options/connection.ts";
+import { jsonOption } from "../../../../cli/options/shared-options.ts";
+import { print, printJson, printMessage, table } from "../../../../cli/output/print.ts";
+import type { ChangedMqttMappings, MqttAdmin, MqttMappings, Quire } from "../../../../client/index.ts";
+import { DEFAULT_MQTT_TOPIC, mappingLimits, parseLevels } from "../../model/mapping.ts";
 
 const common = { ...jsonOption, ...connectionOptions };
 const filter = {

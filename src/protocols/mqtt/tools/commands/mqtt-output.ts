@@ -1,11 +1,11 @@
 /** What the commands for MQTT sessions and retained messages share. Devices choose most of the texts. */
 import { isUtf8 } from "node:buffer";
-import { limits } from "../../../../base/limits.js";
-import { printable } from "../../../../base/text/fit-text.js";
-import { wholeCharacters } from "../../../../base/text/whole-characters.js";
-import { properties } from "../../../../cli/output/print.js";
-import type { MqttMessage } from "../../../../client/index.js";
-import { type Fact, HIDDEN_PAYLOAD, messageFacts } from "../../web/mqtt-model.js";
+import { limits } from "../../../../base/limits.ts";
+import { printable } from "../../../../base/text/fit-text.ts";
+import { wholeCharacters } from "../../../../base/text/whole-characters.ts";
+import { properties } from "../../../../cli/output/print.ts";
+import type { MqttMessage } from "../../../../client/index.ts";
+import { type Fact, HIDDEN_PAYLOAD, messageFacts } from "../../web/mqtt-model.ts";
 
 export const limitOption = {
   limit: { type: "number", requiresArg: true, default: 100, describe: "Show at most this many; 0 shows all" },

@@ -1,18 +1,18 @@
 /** The commands for retained MQTT messages. */
-import { QuireError } from "../../../../base/errors.js";
-import { shown } from "../../../../base/shown.js";
-import { systemClock } from "../../../../base/system-ports.js";
-import { fitText, printable } from "../../../../base/text/fit-text.js";
-import { formatBytes, formatDuration } from "../../../../base/text/format.js";
-import { command } from "../../../../cli/command-line/command.js";
-import { ExitCode } from "../../../../cli/command-line/exit-codes.js";
-import { connectionOptions, withQuire } from "../../../../cli/options/connection.js";
-import { jsonOption, yesOption } from "../../../../cli/options/shared-options.js";
-import { plural, print, printJson, printMessage, table } from "../../../../cli/output/print.js";
-import { isConfirmed } from "../../../../cli/output/prompt.js";
-import type { MqttMessage } from "../../../../client/index.js";
-import { DELETE_RETAINED_EFFECT } from "../../web/mqtt-model.js";
-import { limitOption, messageJson, messageText, pagesUpTo, payloadText, sections } from "./mqtt-output.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { shown } from "../../../../base/shown.ts";
+import { systemClock } from "../../../../base/system-ports.ts";
+import { fitText, printable } from "../../../../base/text/fit-text.ts";
+import { formatBytes, formatDuration } from "../../../../base/text/format.ts";
+import { command } from "../../../../cli/command-line/command.ts";
+import { ExitCode } from "../../../../cli/command-line/exit-codes.ts";
+import { connectionOptions, withQuire } from "../../../../cli/options/connection.ts";
+import { jsonOption, yesOption } from "../../../../cli/options/shared-options.ts";
+import { plural, print, printJson, printMessage, table } from "../../../../cli/output/print.ts";
+import { isConfirmed } from "../../../../cli/output/prompt.ts";
+import type { MqttMessage } from "../../../../client/index.ts";
+import { DELETE_RETAINED_EFFECT } from "../../web/mqtt-model.ts";
+import { limitOption, messageJson, messageText, pagesUpTo, payloadText, sections } from "./mqtt-output.ts";
 
 const COLUMNS = { name: 80, payload: 48 };
 const PREVIEW_BYTES = 256;

@@ -1,15 +1,15 @@
 /** The commands for MQTT sessions and shared groups. */
-import { QuireError } from "../../../../base/errors.js";
-import { systemClock } from "../../../../base/system-ports.js";
-import { fitText, printable } from "../../../../base/text/fit-text.js";
-import { formatBytes, formatCount, formatDuration, UNKNOWN } from "../../../../base/text/format.js";
-import { command } from "../../../../cli/command-line/command.js";
-import { showReport, watchOption } from "../../../../cli/live/show-report.js";
-import { connectionOptions, withQuire } from "../../../../cli/options/connection.js";
-import { jsonOption, yesOption } from "../../../../cli/options/shared-options.js";
-import { plural, print, printJson, table } from "../../../../cli/output/print.js";
-import { isAsked, isConfirmed } from "../../../../cli/output/prompt.js";
-import { blockedReaderLines } from "../../../../cli/status/security-warnings.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { systemClock } from "../../../../base/system-ports.ts";
+import { fitText, printable } from "../../../../base/text/fit-text.ts";
+import { formatBytes, formatCount, formatDuration, UNKNOWN } from "../../../../base/text/format.ts";
+import { command } from "../../../../cli/command-line/command.ts";
+import { showReport, watchOption } from "../../../../cli/live/show-report.ts";
+import { connectionOptions, withQuire } from "../../../../cli/options/connection.ts";
+import { jsonOption, yesOption } from "../../../../cli/options/shared-options.ts";
+import { plural, print, printJson, table } from "../../../../cli/output/print.ts";
+import { isAsked, isConfirmed } from "../../../../cli/output/prompt.ts";
+import { blockedReaderLines } from "../../../../cli/status/security-warnings.ts";
 import type {
   MqttClient,
   MqttClientDetail,
@@ -18,10 +18,10 @@ import type {
   MqttPage,
   MqttSharedGroup,
   MqttSummary,
-} from "../../../../client/index.js";
-import { MQTT_ORDERS, MQTT_STATES } from "../../model/descriptions.js";
-import { explainDrop } from "../../model/losses.js";
-import { DEFAULT_MQTT_TOPIC } from "../../model/mapping.js";
+} from "../../../../client/index.ts";
+import { MQTT_ORDERS, MQTT_STATES } from "../../model/descriptions.ts";
+import { explainDrop } from "../../model/losses.ts";
+import { DEFAULT_MQTT_TOPIC } from "../../model/mapping.ts";
 import {
   DELETE_SESSION_EFFECT,
   expiryText,
@@ -30,8 +30,8 @@ import {
   optionsText,
   sinceText,
   stateText,
-} from "../../web/mqtt-model.js";
-import { factsText, limitOption, messageJson, messageText, pagesUpTo, sections } from "./mqtt-output.js";
+} from "../../web/mqtt-model.ts";
+import { factsText, limitOption, messageJson, messageText, pagesUpTo, sections } from "./mqtt-output.ts";
 
 const NAME_COLUMNS = 64;
 const COUNTS = ["BACKLOG", "IN FLIGHT", "LOST"];

@@ -1,15 +1,15 @@
 /** Imports Mosquitto's users and rules. It only adds, so it can be repeated, also after a failure. */
 
-import { type AccessRule, allows } from "../../../../base/access/access.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { ImportEntry, ImportOutcome } from "../../../../base/import-entry.js";
-import { accessLimits } from "../../../../base/limits.js";
-import { shellWord } from "../../../../base/text/shell-word.js";
-import type { Quire } from "../../../../client/index.js";
-import type { ImportMqttUsersRequest, ImportMqttUsersResponse } from "../../../../wire/generated/messages.js";
-import { IMPORTED_ROLE, IMPORTED_USERS_PER_REQUEST, importedRoleOf } from "../../model/imported-users.js";
-import type { AclFile, PasswordFile } from "./mosquitto-files.js";
-import { type Clients, planRules } from "./plan-rules.js";
+import { type AccessRule, allows } from "../../../../base/access/access.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { ImportEntry, ImportOutcome } from "../../../../base/import-entry.ts";
+import { accessLimits } from "../../../../base/limits.ts";
+import { shellWord } from "../../../../base/text/shell-word.ts";
+import type { Quire } from "../../../../client/index.ts";
+import type { ImportMqttUsersRequest, ImportMqttUsersResponse } from "../../../../wire/generated/messages.ts";
+import { IMPORTED_ROLE, IMPORTED_USERS_PER_REQUEST, importedRoleOf } from "../../model/imported-users.ts";
+import type { AclFile, PasswordFile } from "./mosquitto-files.ts";
+import { type Clients, planRules } from "./plan-rules.ts";
 
 /** Longer than every valid hash and name, so a damaged line cannot exceed the size of a request. */
 const SENT_LENGTH_MAX = 1_024;

@@ -1,7 +1,7 @@
 /** Reads Mosquitto's password file and ACL file. No message repeats a line, which may hold a password. */
-import { filterProblem } from "../../../../base/access/level-filters.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { ImportEntry } from "../../../../base/import-entry.js";
+import { filterProblem } from "../../../../base/access/level-filters.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { ImportEntry } from "../../../../base/import-entry.ts";
 
 export interface PasswordFile {
   /** By user. Empty if the file has several hashes for the user. */

@@ -1,13 +1,13 @@
 /** Turns an ACL file into rules. They never allow more than Mosquitto did, and each difference gets a note. */
 import { createHash } from "node:crypto";
-import type { AccessRule } from "../../../../base/access/access.js";
-import { isShared } from "../../../../base/access/level-filters.js";
-import { hasPartialPlaceholder, ruleFilterProblem } from "../../../../base/access/rule-names.js";
-import { groupBy } from "../../../../base/algorithms/group-by.js";
-import type { ImportEntry } from "../../../../base/import-entry.js";
-import { IMPORTED_ROLE, importedRoleOf } from "../../model/imported-users.js";
-import { overlap } from "../../model/names.js";
-import type { AclFile, AclLine } from "./mosquitto-files.js";
+import type { AccessRule } from "../../../../base/access/access.ts";
+import { isShared } from "../../../../base/access/level-filters.ts";
+import { hasPartialPlaceholder, ruleFilterProblem } from "../../../../base/access/rule-names.ts";
+import { groupBy } from "../../../../base/algorithms/group-by.ts";
+import type { ImportEntry } from "../../../../base/import-entry.ts";
+import { IMPORTED_ROLE, importedRoleOf } from "../../model/imported-users.ts";
+import { overlap } from "../../model/names.ts";
+import type { AclFile, AclLine } from "./mosquitto-files.ts";
 
 /** This many users with the same lines share a role, because a cluster has room for no more rules than users. */
 const SHARING_USERS_MIN = 20;

@@ -1,4 +1,4 @@
-import { queueLimits } from "../../../../base/limits.js";
+import { queueLimits } from "../../../../base/limits.ts";
 
 export const consumeLimits = {
   /** The most that a slow push consumer gets at a time, and that a FIFO one asks for. */

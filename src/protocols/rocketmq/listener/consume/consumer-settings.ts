@@ -1,17 +1,17 @@
 /** Tells a consumer the settings of its queue groups. */
 
-import { QuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { QUEUE_NUMBERS } from "../../../../base/queues/queue-setting-rows.js";
-import type { QueueSettings } from "../../../../base/queues/queue-settings.js";
-import { mapSome } from "../../../../server/routing/map-some.js";
-import { findQueue } from "../../../../server/routing/queues/queue-groups.js";
-import type { RocketmqCall, RocketmqEdge } from "../edge.js";
-import { type Init, Language, type Proto, protoTimeOf, type RetryPolicy, type Settings } from "../messages.js";
-import { groupOf, topicOf } from "../names.js";
-import { Code, Refusal } from "../status.js";
-import { consumeLimits, GROUP_DEFAULTS } from "./consume-limits.js";
-import { toConsume } from "./subscription.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { QUEUE_NUMBERS } from "../../../../base/queues/queue-setting-rows.ts";
+import type { QueueSettings } from "../../../../base/queues/queue-settings.ts";
+import { mapSome } from "../../../../server/routing/map-some.ts";
+import { findQueue } from "../../../../server/routing/queues/queue-groups.ts";
+import type { RocketmqCall, RocketmqEdge } from "../edge.ts";
+import { type Init, Language, type Proto, protoTimeOf, type RetryPolicy, type Settings } from "../messages.ts";
+import { groupOf, topicOf } from "../names.ts";
+import { Code, Refusal } from "../status.ts";
+import { consumeLimits, GROUP_DEFAULTS } from "./consume-limits.ts";
+import { toConsume } from "./subscription.ts";
 
 type Retries = Pick<QueueSettings, "failuresMax" | "retryDelayMsMin" | "retryDelayMsMax">;
 

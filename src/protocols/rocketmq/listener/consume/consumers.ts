@@ -1,7 +1,7 @@
-import { PushPace } from "./push-pace.js";
-import { ReceiptSender } from "./receipt-sender.js";
-import { ReceiveWaitlists } from "./receive-waitlists.js";
-import { Renewer, type RenewerParts } from "./renewer.js";
+import { PushPace } from "./push-pace.ts";
+import { ReceiptSender } from "./receipt-sender.ts";
+import { ReceiveWaitlists } from "./receive-waitlists.ts";
+import { Renewer, type RenewerParts } from "./renewer.ts";
 
 /** What the calls of all consumers share on one broker. */
 export interface Consumers {

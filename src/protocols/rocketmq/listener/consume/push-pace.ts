@@ -1,6 +1,6 @@
 /** Sizes the batches of push consumers. */
-import type { Clock } from "../../../../base/ports.js";
-import { consumeLimits } from "./consume-limits.js";
+import type { Clock } from "../../../../base/ports.ts";
+import { consumeLimits } from "./consume-limits.ts";
 
 const PERIOD_MS = 1_000;
 

@@ -1,5 +1,5 @@
-import { shown } from "../../../../base/shown.js";
-import { Code, Refusal } from "../status.js";
+import { shown } from "../../../../base/shown.ts";
+import { Code, Refusal } from "../status.ts";
 
 /** Everything that any broker needs to settle a message. */
 export interface ReceiptHandle {

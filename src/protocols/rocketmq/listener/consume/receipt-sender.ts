@@ -1,12 +1,12 @@
-import { countdown, ownCall } from "../../../../base/call-context.js";
-import { QuireError, toQuireError } from "../../../../base/errors.js";
-import type { NodeId } from "../../../../base/ids.js";
-import { queueLimits } from "../../../../base/limits.js";
-import type { PartitionRequest } from "../../../../core/broker/queues/queues-port.js";
-import { askPartitions } from "../../../../server/routing/queues/ask-partitions.js";
-import { TopicRounds } from "../../../../server/routing/streams/write/topic-rounds.js";
-import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
-import { consumeLimits } from "./consume-limits.js";
+import { countdown, ownCall } from "../../../../base/call-context.ts";
+import { QuireError, toQuireError } from "../../../../base/errors.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import type { PartitionRequest } from "../../../../core/broker/queues/queues-port.ts";
+import { askPartitions } from "../../../../server/routing/queues/ask-partitions.ts";
+import { TopicRounds } from "../../../../server/routing/streams/write/topic-rounds.ts";
+import type { RocketmqRouting } from "../../service/rocketmq-routing.ts";
+import { consumeLimits } from "./consume-limits.ts";
 
 export type AddressedReceipt = Omit<PartitionRequest<"receipt">, "kind">;
 

@@ -1,5 +1,5 @@
-import { onAbort } from "../../../../base/on-abort.js";
-import type { Clock } from "../../../../base/ports.js";
+import { onAbort } from "../../../../base/on-abort.ts";
+import type { Clock } from "../../../../base/ports.ts";
 
 /**
  * Lets one receive of each group wait at the leaders, and the others behind it. A new message would otherwise make

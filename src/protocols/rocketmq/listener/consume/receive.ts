@@ -1,18 +1,18 @@
 /** QueryAssignment and ReceiveMessage. */
 import { createHash } from "node:crypto";
-import { countdown } from "../../../../base/call-context.js";
-import { queueSubscription } from "../../../../base/connections/subscription-log.js";
-import { queueLimits } from "../../../../base/limits.js";
-import { onAbort } from "../../../../base/on-abort.js";
-import type { LeaseDelivery, ReceiptTerms } from "../../../../core/broker/queues/queues-port.js";
-import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
-import { awaitView } from "../../../../server/routing/await-view.js";
-import { leadersOf } from "../../../../server/routing/queues/queue-groups.js";
-import { type TakeRequest, take } from "../../../../server/routing/queues/take.js";
-import { RecordsCursor } from "../../../../wire/codecs/records-codec.js";
-import type { ReceiveHandler, RocketmqCall, RocketmqEdge, UnaryHandler } from "../edge.js";
-import { filterOf } from "../filter.js";
-import { messageOf } from "../message-record.js";
+import { countdown } from "../../../../base/call-context.ts";
+import { queueSubscription } from "../../../../base/connections/subscription-log.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import { onAbort } from "../../../../base/on-abort.ts";
+import type { LeaseDelivery, ReceiptTerms } from "../../../../core/broker/queues/queues-port.ts";
+import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
+import { awaitView } from "../../../../server/routing/await-view.ts";
+import { leadersOf } from "../../../../server/routing/queues/queue-groups.ts";
+import { type TakeRequest, take } from "../../../../server/routing/queues/take.ts";
+import { RecordsCursor } from "../../../../wire/codecs/records-codec.ts";
+import type { ReceiveHandler, RocketmqCall, RocketmqEdge, UnaryHandler } from "../edge.ts";
+import { filterOf } from "../filter.ts";
+import { messageOf } from "../message-record.ts";
 import {
   msOf,
   type ProtoTime,
@@ -20,14 +20,14 @@ import {
   type ReceiveMessageRequest,
   type ReceiveMessageResponse,
   type Resource,
-} from "../messages.js";
-import { groupOf, topicOf } from "../names.js";
-import { findTopic, queueOf } from "../route.js";
-import { Code, OK, Refusal } from "../status.js";
-import { consumeLimits } from "./consume-limits.js";
-import { handleText } from "./receipt-handle.js";
-import { subscribe, toConsume } from "./subscription.js";
-import { workerOf } from "./worker-of.js";
+} from "../messages.ts";
+import { groupOf, topicOf } from "../names.ts";
+import { findTopic, queueOf } from "../route.ts";
+import { Code, OK, Refusal } from "../status.ts";
+import { consumeLimits } from "./consume-limits.ts";
+import { handleText } from "./receipt-handle.ts";
+import { subscribe, toConsume } from "./subscription.ts";
+import { workerOf } from "./worker-of.ts";
 
 const NO_MESSAGE = { status: { code: Code.MESSAGE_NOT_FOUND, message: "no new message" } } as const;
 const ALL_PARTITIONS = -1;

@@ -1,13 +1,13 @@
-import { InFlightMap } from "../../../../base/algorithms/in-flight-map.js";
-import { QuireError } from "../../../../base/errors.js";
-import { onAbort } from "../../../../base/on-abort.js";
-import type { Timer } from "../../../../base/ports.js";
-import type { Attempt, ReceiptTerms } from "../../../../core/broker/queues/queues-port.js";
-import { liveAmong, repeatedAmong } from "../../../../server/routing/queues/live-pollers.js";
-import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
-import { consumeLimits } from "./consume-limits.js";
-import type { ReceiptHandle } from "./receipt-handle.js";
-import type { AddressedReceipt, ReceiptSender } from "./receipt-sender.js";
+import { InFlightMap } from "../../../../base/algorithms/in-flight-map.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { onAbort } from "../../../../base/on-abort.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import type { Attempt, ReceiptTerms } from "../../../../core/broker/queues/queues-port.ts";
+import { liveAmong, repeatedAmong } from "../../../../server/routing/queues/live-pollers.ts";
+import type { RocketmqRouting } from "../../service/rocketmq-routing.ts";
+import { consumeLimits } from "./consume-limits.ts";
+import type { ReceiptHandle } from "./receipt-handle.ts";
+import type { AddressedReceipt, ReceiptSender } from "./receipt-sender.ts";
 
 const TICK_MS = 1_000;
 /** The time for which a consumer may lack a Telemetry stream. Clients open a new one after a second. */

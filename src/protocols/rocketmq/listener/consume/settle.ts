@@ -1,18 +1,18 @@
 /** The calls that take receipt handles. No quota delays them, because the invisible time would run out meanwhile. */
-import { QuireError } from "../../../../base/errors.js";
-import { queueLimits } from "../../../../base/limits.js";
-import type { Receipt } from "../../../../core/broker/queues/queues-port.js";
-import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
-import { configureQueue } from "../../../../server/routing/queues/queue-groups.js";
-import type { RocketmqCall, RocketmqEdge, UnaryHandler } from "../edge.js";
-import type { Resource, Status } from "../messages.js";
-import { groupOf, topicOf } from "../names.js";
-import { Code, OK, Refusal, statusOf } from "../status.js";
-import { warnIgnored } from "../warn-ignored.js";
-import { retryDelayMs } from "./consumer-settings.js";
-import { parseHandle, type ReceiptHandle } from "./receipt-handle.js";
-import { invisibleMsOf } from "./receive.js";
-import { knownGroup, toConsume } from "./subscription.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import type { Receipt } from "../../../../core/broker/queues/queues-port.ts";
+import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
+import { configureQueue } from "../../../../server/routing/queues/queue-groups.ts";
+import type { RocketmqCall, RocketmqEdge, UnaryHandler } from "../edge.ts";
+import type { Resource, Status } from "../messages.ts";
+import { groupOf, topicOf } from "../names.ts";
+import { Code, OK, Refusal, statusOf } from "../status.ts";
+import { warnIgnored } from "../warn-ignored.ts";
+import { retryDelayMs } from "./consumer-settings.ts";
+import { parseHandle, type ReceiptHandle } from "./receipt-handle.ts";
+import { invisibleMsOf } from "./receive.ts";
+import { knownGroup, toConsume } from "./subscription.ts";
 
 interface Named {
   readonly topic: Resource | null;

@@ -6,23 +6,23 @@
  * Otherwise its backlog would be unknown exactly when an alert needs it.
  */
 
-import type { Permission } from "../../../../base/access/access.js";
-import { ownCall } from "../../../../base/call-context.js";
-import { describeFilter, type Filter } from "../../../../base/filters/filter.js";
-import { metricsOf } from "../../../../base/metrics/metrics-of.js";
-import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
-import { audited } from "../../../../server/routing/audited.js";
-import { askAll, liveAmong } from "../../../../server/routing/queues/live-pollers.js";
-import { configureQueue } from "../../../../server/routing/queues/queue-groups.js";
-import { rocketmqMetrics } from "../../model/rocketmq-metrics.js";
-import { isRemotingGroup } from "../../service/groups/members.js";
-import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
-import type { RocketmqCall, RocketmqEdge } from "../edge.js";
-import type { Resource } from "../messages.js";
-import { deadLetterTopicOf, groupOf } from "../names.js";
-import { Code, Refusal } from "../status.js";
-import { GROUP_DEFAULTS } from "./consume-limits.js";
-import { workerOf } from "./worker-of.js";
+import type { Permission } from "../../../../base/access/access.ts";
+import { ownCall } from "../../../../base/call-context.ts";
+import { describeFilter, type Filter } from "../../../../base/filters/filter.ts";
+import { metricsOf } from "../../../../base/metrics/metrics-of.ts";
+import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
+import { audited } from "../../../../server/routing/audited.ts";
+import { askAll, liveAmong } from "../../../../server/routing/queues/live-pollers.ts";
+import { configureQueue } from "../../../../server/routing/queues/queue-groups.ts";
+import { rocketmqMetrics } from "../../model/rocketmq-metrics.ts";
+import { isRemotingGroup } from "../../service/groups/members.ts";
+import type { RocketmqRouting } from "../../service/rocketmq-routing.ts";
+import type { RocketmqCall, RocketmqEdge } from "../edge.ts";
+import type { Resource } from "../messages.ts";
+import { deadLetterTopicOf, groupOf } from "../names.ts";
+import { Code, Refusal } from "../status.ts";
+import { GROUP_DEFAULTS } from "./consume-limits.ts";
+import { workerOf } from "./worker-of.ts";
 
 export interface Subscription {
   readonly topic: string;

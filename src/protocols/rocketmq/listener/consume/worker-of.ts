@@ -1,4 +1,4 @@
-import type { RocketmqCall } from "../edge.js";
+import type { RocketmqCall } from "../edge.ts";
 
 /** The end of a client id is its unique part. */
 const CLIENT_ID_LENGTH_MAX = 100;

@@ -1,10 +1,10 @@
-import { QuireError } from "../../../../base/errors.js";
-import { MIB } from "../../../../base/limits.js";
-import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.js";
-import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.js";
-import type { RequestBudget } from "../../../../server/listener/request-budget.js";
-import { crowdsOthersOut, SocketPump, tooSlow } from "../../../../server/listener/socket-pump.js";
-import { checkFrameLength } from "./frame.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { MIB } from "../../../../base/limits.ts";
+import type { AcceptedSocket, ProtocolConnection } from "../../../../server/listener/listener.ts";
+import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits.ts";
+import type { RequestBudget } from "../../../../server/listener/request-budget.ts";
+import { crowdsOthersOut, SocketPump, tooSlow } from "../../../../server/listener/socket-pump.ts";
+import { checkFrameLength } from "./frame.ts";
 
 /** The requests in progress, without long polls. Further ones wait in the socket. */
 const REQUESTS_MAX = 1_024;

@@ -1,21 +1,21 @@
 /** Sends with a delay level or a timer, and their recalls. */
-import { crc32 } from "../../../../base/algorithms/crc32.js";
-import { QuireError } from "../../../../base/errors.js";
-import { queueLimits } from "../../../../base/limits.js";
-import { shown } from "../../../../base/shown.js";
-import { queueTime } from "../../../../core/broker/queues/queue-services.js";
-import { awaitTime } from "../../../../server/routing/await-time.js";
-import { delayOfLevel } from "../../model/delay-levels.js";
-import { appendLater, dueTimeOf, recallHeld } from "../../service/delays/hold.js";
-import { recallRecordOf } from "../recall.js";
-import { warnIgnored } from "../warn-ignored.js";
-import { ResponseCode } from "./command.js";
-import type { Handler, RemotingEdge } from "./edge.js";
-import { textIn } from "./fields.js";
-import { BROKER_NAME, topicOf } from "./names.js";
-import { Property, REGION } from "./properties.js";
-import { RemotingRefusal } from "./refusal.js";
-import { recordOf, type SentMessage, type SpecialSend, sendAnswer } from "./sent-message.js";
+import { crc32 } from "../../../../base/algorithms/crc32.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import { shown } from "../../../../base/shown.ts";
+import { queueTime } from "../../../../core/broker/queues/queue-services.ts";
+import { awaitTime } from "../../../../server/routing/await-time.ts";
+import { delayOfLevel } from "../../model/delay-levels.ts";
+import { appendLater, dueTimeOf, recallHeld } from "../../service/delays/hold.ts";
+import { recallRecordOf } from "../recall.ts";
+import { warnIgnored } from "../warn-ignored.ts";
+import { ResponseCode } from "./command.ts";
+import type { Handler, RemotingEdge } from "./edge.ts";
+import { textIn } from "./fields.ts";
+import { BROKER_NAME, topicOf } from "./names.ts";
+import { Property, REGION } from "./properties.ts";
+import { RemotingRefusal } from "./refusal.ts";
+import { recordOf, type SentMessage, type SpecialSend, sendAnswer } from "./sent-message.ts";
 
 /**
  * The time in which the same message counts as a retry. A client gives all its attempts 3 s by default. A longer time

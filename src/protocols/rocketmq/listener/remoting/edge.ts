@@ -1,12 +1,12 @@
 /** What the handlers of Remoting requests get from the listener. */
-import type { Logger, Metrics } from "../../../../base/ports.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
-import type { RocketmqSettings } from "../edge.js";
-import type { Answer, Command, Fields } from "./command.js";
-import type { Cursors } from "./consume/cursors.js";
-import type { MemberNotices } from "./consume/member-notices.js";
-import type { StartOffsets } from "./consume/start-offsets.js";
+import type { Logger, Metrics } from "../../../../base/ports.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import type { RocketmqRouting } from "../../service/rocketmq-routing.ts";
+import type { RocketmqSettings } from "../edge.ts";
+import type { Answer, Command, Fields } from "./command.ts";
+import type { Cursors } from "./consume/cursors.ts";
+import type { MemberNotices } from "./consume/member-notices.ts";
+import type { StartOffsets } from "./consume/start-offsets.ts";
 
 /** One object for each broker. */
 export interface RemotingEdge {

@@ -1,8 +1,8 @@
 /** Reads the fields and the JSON body of a request. Each function throws INVALID_PARAMETER for a bad one. */
-import { isJsonObject } from "../../../../base/is-json-object.js";
-import { shown } from "../../../../base/shown.js";
-import { type Command, ResponseCode } from "./command.js";
-import { RemotingRefusal } from "./refusal.js";
+import { isJsonObject } from "../../../../base/is-json-object.ts";
+import { shown } from "../../../../base/shown.ts";
+import { type Command, ResponseCode } from "./command.ts";
+import { RemotingRefusal } from "./refusal.ts";
 
 const INTEGER = /^-?\d{1,19}$/;
 

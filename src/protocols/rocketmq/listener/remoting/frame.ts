@@ -3,12 +3,12 @@
  * body.
  */
 
-import { isJsonObject } from "../../../../base/is-json-object.js";
-import { KIB, MIB } from "../../../../base/limits.js";
-import { zeroedBuffer } from "../../../../base/own-buffer.js";
-import { formatCount } from "../../../../base/text/format.js";
-import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
-import type { Command, Fields } from "./command.js";
+import { isJsonObject } from "../../../../base/is-json-object.ts";
+import { KIB, MIB } from "../../../../base/limits.ts";
+import { zeroedBuffer } from "../../../../base/own-buffer.ts";
+import { formatCount } from "../../../../base/text/format.ts";
+import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.ts";
+import type { Command, Fields } from "./command.ts";
 
 export type HeaderForm = "json" | "binary";
 

@@ -1,18 +1,18 @@
-import { RequestCode } from "./command.js";
-import { sendBack } from "./consume/failed-messages.js";
-import { heartbeat, listConsumers, unregisterClient } from "./consume/heartbeats.js";
-import { lockQueues, unlockQueues } from "./consume/locks.js";
-import { earliestStoreTime, maxOffset, minOffset, searchOffset } from "./consume/offset-lookups.js";
-import { queryOffset, updateOffset } from "./consume/offsets.js";
-import { pull } from "./consume/pull.js";
-import { checkClientConfig } from "./consume/pull-filter.js";
-import { recallMessage } from "./delays.js";
-import type { HandlerRow } from "./edge.js";
-import { isToRetryTopic } from "./read-send.js";
-import { sendReply } from "./replies.js";
-import { getRoute } from "./route.js";
-import { sendMessage } from "./send.js";
-import { endTransaction } from "./transactions.js";
+import { RequestCode } from "./command.ts";
+import { sendBack } from "./consume/failed-messages.ts";
+import { heartbeat, listConsumers, unregisterClient } from "./consume/heartbeats.ts";
+import { lockQueues, unlockQueues } from "./consume/locks.ts";
+import { earliestStoreTime, maxOffset, minOffset, searchOffset } from "./consume/offset-lookups.ts";
+import { queryOffset, updateOffset } from "./consume/offsets.ts";
+import { pull } from "./consume/pull.ts";
+import { checkClientConfig } from "./consume/pull-filter.ts";
+import { recallMessage } from "./delays.ts";
+import type { HandlerRow } from "./edge.ts";
+import { isToRetryTopic } from "./read-send.ts";
+import { sendReply } from "./replies.ts";
+import { getRoute } from "./route.ts";
+import { sendMessage } from "./send.ts";
+import { endTransaction } from "./transactions.ts";
 
 /** The requests of a consumer that stops. They keep their order, because none waits for a quota. */
 const whileStopping = { quota: "counts", outlivesClient: true } as const;

@@ -3,13 +3,13 @@
  * name: `shop%orders`, and `%RETRY%shop%Billing`. The latter becomes `shop.RETRY.Billing`, so that one access rule
  * covers the namespace.
  */
-import { limits } from "../../../../base/limits.js";
-import { isTopicName } from "../../../../base/names.js";
-import { shown } from "../../../../base/shown.js";
-import { isCompanion } from "../../../../base/topics/companion-topic.js";
-import { escaped, reservedName } from "../names.js";
-import { ResponseCode } from "./command.js";
-import { RemotingRefusal } from "./refusal.js";
+import { limits } from "../../../../base/limits.ts";
+import { isTopicName } from "../../../../base/names.ts";
+import { shown } from "../../../../base/shown.ts";
+import { isCompanion } from "../../../../base/topics/companion-topic.ts";
+import { escaped, reservedName } from "../names.ts";
+import { ResponseCode } from "./command.ts";
+import { RemotingRefusal } from "./refusal.ts";
 
 /** All brokers have one name, because each of them serves every queue. */
 export const BROKER_NAME = "quire";

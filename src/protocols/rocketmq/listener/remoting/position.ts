@@ -4,10 +4,10 @@
  *
  * The C++ client does not even name the topic. Its positions therefore give 12 of the offset's bits to a tag.
  */
-import { crc32 } from "../../../../base/algorithms/crc32.js";
-import { shown } from "../../../../base/shown.js";
-import { ResponseCode } from "./command.js";
-import { RemotingRefusal } from "./refusal.js";
+import { crc32 } from "../../../../base/algorithms/crc32.ts";
+import { shown } from "../../../../base/shown.ts";
+import { ResponseCode } from "./command.ts";
+import { RemotingRefusal } from "./refusal.ts";
 
 export interface Place {
   readonly partition: number;

@@ -1,16 +1,16 @@
 /** The producer groups of each connection, through which leaders ask for the outcomes of half messages. */
-import type { CallContext } from "../../../../base/call-context.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import type { LiveProducer, Sender } from "../../service/live-producers.js";
-import { type HalfMessage, halfLimits } from "../../state/half-messages-port.js";
-import { LocalHalfMessages } from "../../state/local-half-messages.js";
-import { RequestCode } from "./command.js";
-import type { Peer, RemotingEdge } from "./edge.js";
-import { BROKER_NAME } from "./names.js";
-import { offsetMessageId, positionOf } from "./position.js";
-import { Property } from "./properties.js";
-import { storedMessage } from "./stored-message.js";
-import { clientTransactionId } from "./transaction-id.js";
+import type { CallContext } from "../../../../base/call-context.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import type { LiveProducer, Sender } from "../../service/live-producers.ts";
+import { type HalfMessage, halfLimits } from "../../state/half-messages-port.ts";
+import { LocalHalfMessages } from "../../state/local-half-messages.ts";
+import { RequestCode } from "./command.ts";
+import type { Peer, RemotingEdge } from "./edge.ts";
+import { BROKER_NAME } from "./names.ts";
+import { offsetMessageId, positionOf } from "./position.ts";
+import { Property } from "./properties.ts";
+import { storedMessage } from "./stored-message.ts";
+import { clientTransactionId } from "./transaction-id.ts";
 
 /** Further groups of a connection are not asked through it. */
 const GROUPS_MAX = 1_000;

@@ -1,5 +1,5 @@
 /** The properties of a message travel as one text: `name \u0001 value \u0002`, repeated. */
-import { BROKER_NAME } from "./names.js";
+import { BROKER_NAME } from "./names.ts";
 
 export const VALUE_SEPARATOR = "\u0001";
 export const PROPERTY_SEPARATOR = "\u0002";

@@ -1,10 +1,10 @@
 /** Reads the fields of a send, and the messages of a batch. Each function throws a `RemotingRefusal`. */
-import { type Command, RequestCode, ResponseCode } from "./command.js";
-import { integerIn, textIn } from "./fields.js";
-import { topicOf } from "./names.js";
-import { PROPERTIES_BYTES_MAX, PROPERTY_SEPARATOR, Property, parseProperties } from "./properties.js";
-import { RemotingRefusal } from "./refusal.js";
-import type { Send, SentMessage } from "./sent-message.js";
+import { type Command, RequestCode, ResponseCode } from "./command.ts";
+import { integerIn, textIn } from "./fields.ts";
+import { topicOf } from "./names.ts";
+import { PROPERTIES_BYTES_MAX, PROPERTY_SEPARATOR, Property, parseProperties } from "./properties.ts";
+import { RemotingRefusal } from "./refusal.ts";
+import type { Send, SentMessage } from "./sent-message.ts";
 
 const LONG_NAMES = {
   producerGroup: "producerGroup",

@@ -1,6 +1,6 @@
 /** Turns errors into answers. Each code is chosen for what clients do after it. */
-import { type GrpcStatusName, QuireError, type Reason, toQuireError } from "../../../../base/errors.js";
-import { ResponseCode } from "./command.js";
+import { type GrpcStatusName, QuireError, type Reason, toQuireError } from "../../../../base/errors.ts";
+import { ResponseCode } from "./command.ts";
 
 /** A refusal with a code of the protocol's own. The metrics of all protocols count it as INVALID_FIELD. */
 export class RemotingRefusal extends QuireError {

@@ -1,17 +1,17 @@
 /** The Remoting side of request and reply. */
 import { hash } from "node:crypto";
-import { MIB } from "../../../../base/limits.js";
-import { metricsOf } from "../../../../base/metrics/metrics-of.js";
-import { onTopic } from "../../../../server/routing/needs.js";
-import { rocketmqMetrics } from "../../model/rocketmq-metrics.js";
-import type { Reply } from "../../service/replies.js";
-import { RequestCode, ResponseCode } from "./command.js";
-import type { Handler, Peer, RemotingEdge } from "./edge.js";
-import { BROKER_NAME } from "./names.js";
-import { Property, propertiesText, REGION } from "./properties.js";
-import { readSend } from "./read-send.js";
-import { RemotingRefusal } from "./refusal.js";
-import { type Send, type SentMessage, sendAnswer } from "./sent-message.js";
+import { MIB } from "../../../../base/limits.ts";
+import { metricsOf } from "../../../../base/metrics/metrics-of.ts";
+import { onTopic } from "../../../../server/routing/needs.ts";
+import { rocketmqMetrics } from "../../model/rocketmq-metrics.ts";
+import type { Reply } from "../../service/replies.ts";
+import { RequestCode, ResponseCode } from "./command.ts";
+import type { Handler, Peer, RemotingEdge } from "./edge.ts";
+import { BROKER_NAME } from "./names.ts";
+import { Property, propertiesText, REGION } from "./properties.ts";
+import { readSend } from "./read-send.ts";
+import { RemotingRefusal } from "./refusal.ts";
+import { type Send, type SentMessage, sendAnswer } from "./sent-message.ts";
 
 /** As the client sends it, which compresses large bodies. In base64, it fits into a request between brokers. */
 const REPLY_BYTES_MAX = 2 * MIB;

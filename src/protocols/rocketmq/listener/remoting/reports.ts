@@ -1,10 +1,10 @@
-import { toQuireError } from "../../../../base/errors.js";
-import { metricsOf } from "../../../../base/metrics/metrics-of.js";
-import type { Counter } from "../../../../base/ports.js";
-import { limitFailureLog, type ReportFailure } from "../../../../wire/tls/failure-log.js";
-import { rocketmqMetrics } from "../../model/rocketmq-metrics.js";
-import { ResponseCode } from "./command.js";
-import type { RemotingEdge } from "./edge.js";
+import { toQuireError } from "../../../../base/errors.ts";
+import { metricsOf } from "../../../../base/metrics/metrics-of.ts";
+import type { Counter } from "../../../../base/ports.ts";
+import { limitFailureLog, type ReportFailure } from "../../../../wire/tls/failure-log.ts";
+import { rocketmqMetrics } from "../../model/rocketmq-metrics.ts";
+import { ResponseCode } from "./command.ts";
+import type { RemotingEdge } from "./edge.ts";
 
 const CODE_NAMES = new Map<number, string>(Object.entries(ResponseCode).map(([name, code]) => [code, name]));
 

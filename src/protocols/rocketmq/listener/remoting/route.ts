@@ -1,10 +1,10 @@
-import { topicNotFound } from "../../../../base/refusals.js";
-import { findTopic } from "../route.js";
-import { retryRoute } from "./consume/retry-topics.js";
-import type { Handler } from "./edge.js";
-import { textIn } from "./fields.js";
-import { BROKER_NAME, topicOf } from "./names.js";
-import { isReplyTopic } from "./replies.js";
+import { topicNotFound } from "../../../../base/refusals.ts";
+import { findTopic } from "../route.ts";
+import { retryRoute } from "./consume/retry-topics.ts";
+import type { Handler } from "./edge.ts";
+import { textIn } from "./fields.ts";
+import { BROKER_NAME, topicOf } from "./names.ts";
+import { isReplyTopic } from "./replies.ts";
 
 /**
  * A producer that finds no route asks for this one, and then sends to four queues that may not exist. Quire creates a

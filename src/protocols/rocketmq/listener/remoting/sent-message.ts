@@ -1,12 +1,12 @@
 /** A message as a producer sends it, and its record. That is the record which a gRPC producer would have written. */
-import type { PlainRecord } from "../../../../server/routing/plain-record.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import { RocketmqHeader } from "../headers.js";
-import { addHeader, addUserProperties, type Header, keysText } from "../record-headers.js";
-import type { Answer, Fields } from "./command.js";
-import type { Peer, RemotingEdge } from "./edge.js";
-import { offsetMessageId, type Place, positionOf } from "./position.js";
-import { BROKER_PROPERTIES, Property, REGION } from "./properties.js";
+import type { PlainRecord } from "../../../../server/routing/plain-record.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import { RocketmqHeader } from "../headers.ts";
+import { addHeader, addUserProperties, type Header, keysText } from "../record-headers.ts";
+import type { Answer, Fields } from "./command.ts";
+import type { Peer, RemotingEdge } from "./edge.ts";
+import { offsetMessageId, type Place, positionOf } from "./position.ts";
+import { BROKER_PROPERTIES, Property, REGION } from "./properties.ts";
 
 export interface SentMessage {
   readonly properties: Map<string, string>;

@@ -1,6 +1,6 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
-import type { SessionLogin } from "../../../../server/listener/session-login.js";
-import type { Command } from "./command.js";
+import type { SessionLogin } from "../../../../server/listener/session-login.ts";
+import type { Command } from "./command.ts";
 
 const SIGNATURE = "Signature";
 

@@ -2,11 +2,11 @@
  * A message names its broker by an IPv4 address. An orderly Go consumer sends its dead letters there, and repeats the
  * message for ever if it cannot.
  */
-import { hostOf, isLoopbackHost, portOf } from "../../../../base/address.js";
-import { onAbort } from "../../../../base/on-abort.js";
-import type { Clock } from "../../../../base/ports.js";
-import type { Peer, RemotingEdge } from "./edge.js";
-import { hostBytesOf } from "./host-bytes.js";
+import { hostOf, isLoopbackHost, portOf } from "../../../../base/address.ts";
+import { onAbort } from "../../../../base/on-abort.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import type { Peer, RemotingEdge } from "./edge.ts";
+import { hostBytesOf } from "./host-bytes.ts";
 
 const RESOLVE_MS = 60_000;
 

@@ -1,15 +1,15 @@
 /** Writes a record of any protocol in the format in which RocketMQ stores messages, and consumers read them. */
 
-import { crc32 } from "../../../../base/algorithms/crc32.js";
-import { MIB } from "../../../../base/limits.js";
-import { zeroedBuffer } from "../../../../base/own-buffer.js";
-import { RocketmqHeader } from "../headers.js";
-import { keysOf, numberOf, type ReadRecord, readHeaders, TIME_MS_MAX, textOf } from "../record-headers.js";
-import { hostBytesOf } from "./host-bytes.js";
-import { BROKER_NAME } from "./names.js";
-import { type Place, positionOf } from "./position.js";
-import { BROKER_PROPERTIES, Property, propertiesText } from "./properties.js";
-import type { SentMessage } from "./sent-message.js";
+import { crc32 } from "../../../../base/algorithms/crc32.ts";
+import { MIB } from "../../../../base/limits.ts";
+import { zeroedBuffer } from "../../../../base/own-buffer.ts";
+import { RocketmqHeader } from "../headers.ts";
+import { keysOf, numberOf, type ReadRecord, readHeaders, TIME_MS_MAX, textOf } from "../record-headers.ts";
+import { hostBytesOf } from "./host-bytes.ts";
+import { BROKER_NAME } from "./names.ts";
+import { type Place, positionOf } from "./position.ts";
+import { BROKER_PROPERTIES, Property, propertiesText } from "./properties.ts";
+import type { SentMessage } from "./sent-message.ts";
 
 export interface StoredAt extends Place {
   /** Quire's name. */

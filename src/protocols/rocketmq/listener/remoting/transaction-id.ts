@@ -1,9 +1,9 @@
 /** The transaction id of a client also names the topic, because Java 4 and Go send no topic with a decision. */
-import { isTopicName } from "../../../../base/names.js";
-import { shown } from "../../../../base/shown.js";
-import { partitionOfTransaction } from "../../state/half-messages-port.js";
-import { ResponseCode } from "./command.js";
-import { RemotingRefusal } from "./refusal.js";
+import { isTopicName } from "../../../../base/names.ts";
+import { shown } from "../../../../base/shown.ts";
+import { partitionOfTransaction } from "../../state/half-messages-port.ts";
+import { ResponseCode } from "./command.ts";
+import { RemotingRefusal } from "./refusal.ts";
 
 export const clientTransactionId = (topic: string, transactionId: string): string => `${transactionId}@${topic}`;
 

@@ -2,20 +2,20 @@
  * Transactional messages, which wait as half messages until their producer decides. A decision is one-way, so nobody
  * repeats a lost one: the check repairs that.
  */
-import { shown } from "../../../../base/shown.js";
-import { bytesOfRecords } from "../../../../server/security/quotas/bytes-of-records.js";
-import { decideHalfMessage, storeHalfMessage } from "../../service/half-messages.js";
-import { userOf } from "../../service/live-producers.js";
-import { type HalfOutcome, halfLimits } from "../../state/half-messages-port.js";
-import { warnIgnored } from "../warn-ignored.js";
-import { ResponseCode } from "./command.js";
-import type { Handler, RemotingEdge } from "./edge.js";
-import { integerIn, textIn } from "./fields.js";
-import { producerSent } from "./producers.js";
-import { Property } from "./properties.js";
-import { RemotingRefusal } from "./refusal.js";
-import { recordOf, type Send, type SentMessage, type SpecialSend, sendAnswer } from "./sent-message.js";
-import { clientTransactionId, transactionOf } from "./transaction-id.js";
+import { shown } from "../../../../base/shown.ts";
+import { bytesOfRecords } from "../../../../server/security/quotas/bytes-of-records.ts";
+import { decideHalfMessage, storeHalfMessage } from "../../service/half-messages.ts";
+import { userOf } from "../../service/live-producers.ts";
+import { type HalfOutcome, halfLimits } from "../../state/half-messages-port.ts";
+import { warnIgnored } from "../warn-ignored.ts";
+import { ResponseCode } from "./command.ts";
+import type { Handler, RemotingEdge } from "./edge.ts";
+import { integerIn, textIn } from "./fields.ts";
+import { producerSent } from "./producers.ts";
+import { Property } from "./properties.ts";
+import { RemotingRefusal } from "./refusal.ts";
+import { recordOf, type Send, type SentMessage, type SpecialSend, sendAnswer } from "./sent-message.ts";
+import { clientTransactionId, transactionOf } from "./transaction-id.ts";
 
 /** By `commitOrRollback`. A producer that does not know the outcome sends 0. */
 const OUTCOMES: Readonly<Record<number, HalfOutcome>> = { 8: "committed", 12: "discarded" };

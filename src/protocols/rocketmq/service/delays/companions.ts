@@ -1,19 +1,19 @@
-import { countdown, ownCall } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import { limits, MIB } from "../../../../base/limits.js";
-import { QUEUE_NUMBERS } from "../../../../base/queues/queue-setting-rows.js";
-import { hasRetention } from "../../../../base/topics/cleanup.js";
+import { countdown, ownCall } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { limits, MIB } from "../../../../base/limits.ts";
+import { QUEUE_NUMBERS } from "../../../../base/queues/queue-setting-rows.ts";
+import { hasRetention } from "../../../../base/topics/cleanup.ts";
 import {
   COMPANION_GROUP,
   COMPANION_SUFFIX,
   companionOf,
   isCompanionGroup,
-} from "../../../../base/topics/companion-topic.js";
-import { topicBounds } from "../../../../base/topics/topic-settings.js";
-import type { TopicInfo } from "../../../../core/cluster/view.js";
-import { configureQueue } from "../../../../server/routing/queues/queue-groups.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import { createTopic, deleteTopic, findTopic } from "../../../../server/routing/topics.js";
+} from "../../../../base/topics/companion-topic.ts";
+import { topicBounds } from "../../../../base/topics/topic-settings.ts";
+import type { TopicInfo } from "../../../../core/cluster/view.ts";
+import { configureQueue } from "../../../../server/routing/queues/queue-groups.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import { createTopic, deleteTopic, findTopic } from "../../../../server/routing/topics.ts";
 
 const CREATE_MS_MAX = 5_000;
 const TARGET_NAME_LENGTH_MAX = limits.topicNameLength - COMPANION_SUFFIX.length;

@@ -1,9 +1,9 @@
-import { QUEUE_BEHIND_MS } from "../../../../base/queues/job-states.js";
-import { formatDuration } from "../../../../base/text/format.js";
-import { COMPANION_GROUP, companionOf, isCompanionGroup, targetOf } from "../../../../base/topics/companion-topic.js";
-import type { BrokerReport } from "../../../../core/links/broker-report.js";
-import type { Findings } from "../../../../server/statistics/problems/findings.js";
-import type { Problem } from "../../../../server/statistics/problems/problem.js";
+import { QUEUE_BEHIND_MS } from "../../../../base/queues/job-states.ts";
+import { formatDuration } from "../../../../base/text/format.ts";
+import { COMPANION_GROUP, companionOf, isCompanionGroup, targetOf } from "../../../../base/topics/companion-topic.ts";
+import type { BrokerReport } from "../../../../core/links/broker-report.ts";
+import type { Findings } from "../../../../server/statistics/problems/findings.ts";
+import type { Problem } from "../../../../server/statistics/problems/problem.ts";
 
 /** A target whose due messages cannot be moved. */
 export interface StuckDelays {

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
-import { toQuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import type { Logger, Timer } from "../../../../base/ports.js";
-import { companionOf, isCompanion, targetOf } from "../../../../base/topics/companion-topic.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import { inheritedFrom } from "./companions.js";
+import { toQuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import type { Logger, Timer } from "../../../../base/ports.ts";
+import { companionOf, isCompanion, targetOf } from "../../../../base/topics/companion-topic.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import { inheritedFrom } from "./companions.ts";
 
 const RETRY_MS = 30_000;
 

@@ -1,11 +1,11 @@
 /** A record in a companion: the record for the target, with a last header that names its partition there. */
-import { QuireError } from "../../../../base/errors.js";
-import { partitionNotFound } from "../../../../base/refusals.js";
-import { compactionOf } from "../../../../base/topics/cleanup.js";
-import type { TopicInfo } from "../../../../core/cluster/view.js";
-import { encodeBatch, invalidField, sizeLimitsFor } from "../../../../server/routing/encode-batch.js";
-import type { PlainRecord } from "../../../../server/routing/plain-record.js";
-import type { Routing } from "../../../../server/routing/routing.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { partitionNotFound } from "../../../../base/refusals.ts";
+import { compactionOf } from "../../../../base/topics/cleanup.ts";
+import type { TopicInfo } from "../../../../core/cluster/view.ts";
+import { encodeBatch, invalidField, sizeLimitsFor } from "../../../../server/routing/encode-batch.ts";
+import type { PlainRecord } from "../../../../server/routing/plain-record.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
 
 const PARTITION_HEADER = "quire-target-partition";
 

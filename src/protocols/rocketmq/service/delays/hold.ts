@@ -1,21 +1,21 @@
 /** Stores records in the companion of their topic, and recalls them. */
 
 import { hash } from "node:crypto";
-import { ownCall } from "../../../../base/call-context.js";
-import { features } from "../../../../base/feature-level.js";
-import { queueLimits } from "../../../../base/limits.js";
-import { NO_JOB_OPTIONS } from "../../../../base/queues/job-options.js";
-import { requireFeature, topicNotFound } from "../../../../base/refusals.js";
-import { companionOf, isCompanionGroup } from "../../../../base/topics/companion-topic.js";
-import { distributeRecords } from "../../../../server/routing/append.js";
-import { onTopic } from "../../../../server/routing/needs.js";
-import type { PlainRecord, WrittenRecords } from "../../../../server/routing/plain-record.js";
-import { allAnswered, askPartitions } from "../../../../server/routing/queues/ask-partitions.js";
-import { write } from "../../../../server/routing/streams/write.js";
-import { findTopic } from "../../../../server/routing/topics.js";
-import type { SessionCall } from "../../../../server/security/session-call.js";
-import type { RocketmqRouting } from "../rocketmq-routing.js";
-import { checkFits, heldRecordOf, type PlacedRecord } from "./held-record.js";
+import { ownCall } from "../../../../base/call-context.ts";
+import { features } from "../../../../base/feature-level.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import { NO_JOB_OPTIONS } from "../../../../base/queues/job-options.ts";
+import { requireFeature, topicNotFound } from "../../../../base/refusals.ts";
+import { companionOf, isCompanionGroup } from "../../../../base/topics/companion-topic.ts";
+import { distributeRecords } from "../../../../server/routing/append.ts";
+import { onTopic } from "../../../../server/routing/needs.ts";
+import type { PlainRecord, WrittenRecords } from "../../../../server/routing/plain-record.ts";
+import { allAnswered, askPartitions } from "../../../../server/routing/queues/ask-partitions.ts";
+import { write } from "../../../../server/routing/streams/write.ts";
+import { findTopic } from "../../../../server/routing/topics.ts";
+import type { SessionCall } from "../../../../server/security/session-call.ts";
+import type { RocketmqRouting } from "../rocketmq-routing.ts";
+import { checkFits, heldRecordOf, type PlacedRecord } from "./held-record.ts";
 
 /** Covers the retries of a request, and differences between the clocks of brokers. */
 const MARGIN_MS = 30_000;

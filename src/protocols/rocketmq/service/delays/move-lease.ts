@@ -1,20 +1,20 @@
 /** Moves the jobs of one lease from a companion to its target. */
-import { countdown, ownCall } from "../../../../base/call-context.js";
-import { QuireError, toQuireError } from "../../../../base/errors.js";
-import { transactionLimits } from "../../../../base/limits.js";
-import { NO_JOB_OPTIONS } from "../../../../base/queues/job-options.js";
-import { topicNotFound } from "../../../../base/refusals.js";
-import { targetOf } from "../../../../base/topics/companion-topic.js";
-import { filledBatchBytesOf } from "../../../../base/topics/size-limits.js";
-import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.js";
-import type { LeaseDelivery } from "../../../../core/broker/queues/queues-port.js";
-import type { TopicInfo } from "../../../../core/cluster/view.js";
-import { encodeRecords } from "../../../../server/routing/encode-batch.js";
-import type { PlainRecord } from "../../../../server/routing/plain-record.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import type { WholeTransactions } from "../../../../server/routing/transactions/whole-transactions.js";
-import { checkNotQueue } from "./companions.js";
-import { checkFits, type PlacedRecord, placedRecordOf } from "./held-record.js";
+import { countdown, ownCall } from "../../../../base/call-context.ts";
+import { QuireError, toQuireError } from "../../../../base/errors.ts";
+import { transactionLimits } from "../../../../base/limits.ts";
+import { NO_JOB_OPTIONS } from "../../../../base/queues/job-options.ts";
+import { topicNotFound } from "../../../../base/refusals.ts";
+import { targetOf } from "../../../../base/topics/companion-topic.ts";
+import { filledBatchBytesOf } from "../../../../base/topics/size-limits.ts";
+import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.ts";
+import type { LeaseDelivery } from "../../../../core/broker/queues/queues-port.ts";
+import type { TopicInfo } from "../../../../core/cluster/view.ts";
+import { encodeRecords } from "../../../../server/routing/encode-batch.ts";
+import type { PlainRecord } from "../../../../server/routing/plain-record.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import type { WholeTransactions } from "../../../../server/routing/transactions/whole-transactions.ts";
+import { checkNotQueue } from "./companions.ts";
+import { checkFits, type PlacedRecord, placedRecordOf } from "./held-record.ts";
 
 /** Below the timeout of a whole transaction. */
 const TRANSACTION_MS_MAX = 4_000;

@@ -1,17 +1,17 @@
-import { Slots, withSlot } from "../../../../base/algorithms/slots.js";
-import { type QuireError, toQuireError } from "../../../../base/errors.js";
-import { features, supports } from "../../../../base/feature-level.js";
-import { queueLimits } from "../../../../base/limits.js";
-import { retryDelayMs } from "../../../../base/retry.js";
-import { targetOf } from "../../../../base/topics/companion-topic.js";
-import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.js";
-import { expiresByItself } from "../../../../core/broker/queues/dispatch/expires-by-itself.js";
-import { takeJobs } from "../../../../core/broker/queues/take-jobs.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import { WholeTransactions } from "../../../../server/routing/transactions/whole-transactions.js";
-import type { StuckDelays } from "./delay-problems.js";
-import { moveLease, targetOfCompanion } from "./move-lease.js";
-import type { IsPromoted } from "./promotion.js";
+import { Slots, withSlot } from "../../../../base/algorithms/slots.ts";
+import { type QuireError, toQuireError } from "../../../../base/errors.ts";
+import { features, supports } from "../../../../base/feature-level.ts";
+import { queueLimits } from "../../../../base/limits.ts";
+import { retryDelayMs } from "../../../../base/retry.ts";
+import { targetOf } from "../../../../base/topics/companion-topic.ts";
+import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.ts";
+import { expiresByItself } from "../../../../core/broker/queues/dispatch/expires-by-itself.ts";
+import { takeJobs } from "../../../../core/broker/queues/take-jobs.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import { WholeTransactions } from "../../../../server/routing/transactions/whole-transactions.ts";
+import type { StuckDelays } from "./delay-problems.ts";
+import { moveLease, targetOfCompanion } from "./move-lease.ts";
+import type { IsPromoted } from "./promotion.ts";
 
 /** The mover never renews a lease. If one ends during a move, the transaction fails, and is repeated. */
 const LEASE_MS = 60_000;

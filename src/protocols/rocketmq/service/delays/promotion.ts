@@ -1,14 +1,14 @@
 /** Finds out whether the copy that a mirror has made of a topic is in use. */
 
-import { countdown, ownCall } from "../../../../base/call-context.js";
-import { features } from "../../../../base/feature-level.js";
-import { CopyState } from "../../../../core/broker/copies/state/copy-state.js";
-import type { LeaderServices } from "../../../../core/broker/leader-services.js";
-import { findState } from "../../../../core/broker/partition/partition-state.js";
-import type { TopicInfo, TopicPartition } from "../../../../core/cluster/view.js";
-import { mapSome } from "../../../../server/routing/map-some.js";
-import { brokersOnly } from "../../../../server/routing/needs.js";
-import type { Routing } from "../../../../server/routing/routing.js";
+import { countdown, ownCall } from "../../../../base/call-context.ts";
+import { features } from "../../../../base/feature-level.ts";
+import { CopyState } from "../../../../core/broker/copies/state/copy-state.ts";
+import type { LeaderServices } from "../../../../core/broker/leader-services.ts";
+import { findState } from "../../../../core/broker/partition/partition-state.ts";
+import type { TopicInfo, TopicPartition } from "../../../../core/cluster/view.ts";
+import { mapSome } from "../../../../server/routing/map-some.ts";
+import { brokersOnly } from "../../../../server/routing/needs.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
 
 const ASK_MS_MAX = 2_000;
 const PARTITIONS_AT_A_TIME = 16;

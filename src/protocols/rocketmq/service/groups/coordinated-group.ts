@@ -1,13 +1,13 @@
-import { QuireError, toRefusal } from "../../../../base/errors.js";
-import { leaderUnknown } from "../../../../base/refusals.js";
-import { isNewer } from "../../../../core/broker/groups/group-compare.js";
-import type { GroupInfo, GroupVersion } from "../../../../core/cluster/group-info.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import { GroupDraft } from "./group-draft.js";
-import { groupLimits } from "./group-limits.js";
-import { bytesOfRequest, type GroupAnswer, type GroupRequest } from "./group-request.js";
-import { GroupTimes } from "./group-times.js";
-import { GROUP_PROTOCOL, isRemotingGroup } from "./members.js";
+import { QuireError, toRefusal } from "../../../../base/errors.ts";
+import { leaderUnknown } from "../../../../base/refusals.ts";
+import { isNewer } from "../../../../core/broker/groups/group-compare.ts";
+import type { GroupInfo, GroupVersion } from "../../../../core/cluster/group-info.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import { GroupDraft } from "./group-draft.ts";
+import { groupLimits } from "./group-limits.ts";
+import { bytesOfRequest, type GroupAnswer, type GroupRequest } from "./group-request.ts";
+import { GroupTimes } from "./group-times.ts";
+import { GROUP_PROTOCOL, isRemotingGroup } from "./members.ts";
 
 interface Waiting {
   readonly request: GroupRequest;

@@ -1,13 +1,13 @@
 /** The requests about Remoting groups that brokers send each other. The listener has checked the permissions. */
-import { features } from "../../../../base/feature-level.js";
-import type { Offset } from "../../../../base/ids.js";
-import { limits } from "../../../../base/limits.js";
-import type { OffsetCommit } from "../../../../core/broker/group-offsets/group-offsets-port.js";
-import { brokersOnly } from "../../../../server/routing/needs.js";
-import type { Ask, AskPartitions } from "../../../../server/routing/peers/peer-call.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import type { GroupAnswer, GroupRequest } from "./group-request.js";
-import type { RemotingCoordinator } from "./remoting-coordinator.js";
+import { features } from "../../../../base/feature-level.ts";
+import type { Offset } from "../../../../base/ids.ts";
+import { limits } from "../../../../base/limits.ts";
+import type { OffsetCommit } from "../../../../core/broker/group-offsets/group-offsets-port.ts";
+import { brokersOnly } from "../../../../server/routing/needs.ts";
+import type { Ask, AskPartitions } from "../../../../server/routing/peers/peer-call.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import type { GroupAnswer, GroupRequest } from "./group-request.ts";
+import type { RemotingCoordinator } from "./remoting-coordinator.ts";
 
 export interface GroupCalls {
   readonly coordinate: Ask<{ readonly group: string; readonly request: GroupRequest }, GroupAnswer>;

@@ -1,17 +1,17 @@
-import { unreachable } from "../../../../base/assert.js";
-import type { QuireError } from "../../../../base/errors.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
+import { unreachable } from "../../../../base/assert.ts";
+import type { QuireError } from "../../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
 import {
   type GroupChange,
   type GroupInfo,
   type GroupMemberInfo,
   protocolRefusal,
-} from "../../../../core/cluster/group-info.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import { groupLimits } from "./group-limits.js";
-import type { Client, GroupRequest, Heartbeat, Leave, LockRequest } from "./group-request.js";
-import type { GroupTimes, Lease, Session } from "./group-times.js";
-import { GROUP_PROTOCOL, isRemotingGroup } from "./members.js";
+} from "../../../../core/cluster/group-info.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import { groupLimits } from "./group-limits.ts";
+import type { Client, GroupRequest, Heartbeat, Leave, LockRequest } from "./group-request.ts";
+import type { GroupTimes, Lease, Session } from "./group-times.ts";
+import { GROUP_PROTOCOL, isRemotingGroup } from "./members.ts";
 
 export interface DraftInput {
   readonly group: GroupInfo | undefined;

@@ -1,5 +1,5 @@
-import { assert } from "../../../../base/assert.js";
-import { KIB, MIB } from "../../../../base/limits.js";
+import { assert } from "../../../../base/assert.ts";
+import { KIB, MIB } from "../../../../base/limits.ts";
 
 /** Clients trust a lock for 30 s after an answer, for which they wait for 1 s. */
 const TRUSTED_MS = 31_000;

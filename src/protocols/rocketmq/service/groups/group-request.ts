@@ -1,6 +1,6 @@
 /** The requests to the coordinator of Remoting groups. They travel as JSON, and all can be repeated. */
-import type { GroupVersion } from "../../../../core/cluster/group-info.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
+import type { GroupVersion } from "../../../../core/cluster/group-info.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
 
 export interface Client {
   readonly memberId: string;

@@ -1,6 +1,6 @@
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import type { GroupInfo } from "../../../../core/cluster/group-info.js";
-import { groupLimits } from "./group-limits.js";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import type { GroupInfo } from "../../../../core/cluster/group-info.ts";
+import { groupLimits } from "./group-limits.ts";
 
 export interface Session {
   readonly heardMs: number;

@@ -1,6 +1,6 @@
 /** The members of Remoting groups, as the cluster metadata stores them. */
 import { createHash } from "node:crypto";
-import type { GroupInfo, GroupMemberInfo } from "../../../../core/cluster/group-info.js";
+import type { GroupInfo, GroupMemberInfo } from "../../../../core/cluster/group-info.ts";
 
 /** The value of `GroupInfo.protocol`. */
 export const GROUP_PROTOCOL = "rocketmq";

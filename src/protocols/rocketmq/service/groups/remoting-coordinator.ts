@@ -1,9 +1,9 @@
-import type { Timer } from "../../../../base/ports.js";
-import { leaderUnknown } from "../../../../base/refusals.js";
-import type { Routing } from "../../../../server/routing/routing.js";
-import { CoordinatedGroup } from "./coordinated-group.js";
-import type { GroupAnswer, GroupRequest } from "./group-request.js";
-import { GROUP_PROTOCOL, isRemotingGroup } from "./members.js";
+import type { Timer } from "../../../../base/ports.ts";
+import { leaderUnknown } from "../../../../base/refusals.ts";
+import type { Routing } from "../../../../server/routing/routing.ts";
+import { CoordinatedGroup } from "./coordinated-group.ts";
+import type { GroupAnswer, GroupRequest } from "./group-request.ts";
+import { GROUP_PROTOCOL, isRemotingGroup } from "./members.ts";
 
 const CHECK_MS = 1_000;
 /** If two checks are further apart, this broker was blocked and could not receive heartbeats. */

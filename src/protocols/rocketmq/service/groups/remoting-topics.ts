@@ -1,5 +1,5 @@
-import type { GroupInfo, GroupsView } from "../../../../core/cluster/group-info.js";
-import { consumersOf, isRemotingGroup } from "./members.js";
+import type { GroupInfo, GroupsView } from "../../../../core/cluster/group-info.ts";
+import { consumersOf, isRemotingGroup } from "./members.ts";
 
 /** Returns no topics for a group of another protocol. */
 export function topicsOfGroup(group: GroupInfo | undefined): ReadonlySet<string> {

@@ -1,13 +1,13 @@
-import { type CallContext, countdown } from "../../../../base/call-context.js";
-import { QuireError, toQuireError } from "../../../../base/errors.js";
-import type { NodeId } from "../../../../base/ids.js";
-import { pause, withAnySignal } from "../../../../base/waiting.js";
-import type { WaitEnd } from "../../../../core/broker/queues/results/until-ended.js";
-import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
-import { awaitView } from "../../await-view.js";
-import type { Routing } from "../../routing.js";
-import { allAnswered } from "../ask-partitions.js";
-import { type Finding, findJobs, type JobReference, type PlacedJob } from "./find-jobs.js";
+import { type CallContext, countdown } from "../../../../base/call-context.ts";
+import { QuireError, toQuireError } from "../../../../base/errors.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import { pause, withAnySignal } from "../../../../base/waiting.ts";
+import type { WaitEnd } from "../../../../core/broker/queues/results/until-ended.ts";
+import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
+import { awaitView } from "../../await-view.ts";
+import type { Routing } from "../../routing.ts";
+import { allAnswered } from "../ask-partitions.ts";
+import { type Finding, findJobs, type JobReference, type PlacedJob } from "./find-jobs.ts";
 
 /**
  * The longest wait without a new look. Nothing wakes the waiters of a record that a filter skips or a transaction

@@ -2,16 +2,16 @@
  * Looks jobs up at the leaders of their partitions. The key of a job decides its partition, so an id is looked up in
  * all of them.
  */
-import { type CallContext, ownCall } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import { resultLimits } from "../../../../base/queues/job-results.js";
-import { ancestorsOf, descendantsOf, type GrownTopic } from "../../../../base/topics/growth.js";
-import type { FoundJob, JobDetails, JobName } from "../../../../core/broker/queues/queues-port.js";
-import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import type { Routing } from "../../routing.js";
-import { allAnswered, askPartitions } from "../ask-partitions.js";
-import { forPartitions } from "../queue-groups.js";
+import { type CallContext, ownCall } from "../../../../base/call-context.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { resultLimits } from "../../../../base/queues/job-results.ts";
+import { ancestorsOf, descendantsOf, type GrownTopic } from "../../../../base/topics/growth.ts";
+import type { FoundJob, JobDetails, JobName } from "../../../../core/broker/queues/queues-port.ts";
+import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import type { Routing } from "../../routing.ts";
+import { allAnswered, askPartitions } from "../ask-partitions.ts";
+import { forPartitions } from "../queue-groups.ts";
 
 /** `offset` needs `partition`. */
 export interface JobReference extends JobName {

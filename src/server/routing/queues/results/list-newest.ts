@@ -1,10 +1,10 @@
-import type { CallContext } from "../../../../base/call-context.js";
-import type { EndedState, EndKey, ListedJob } from "../../../../core/broker/queues/queues-port.js";
-import { newestFirst } from "../../../../core/broker/queues/results/newest-jobs.js";
-import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
-import type { Routing } from "../../routing.js";
-import { allAnswered, askPartitions } from "../ask-partitions.js";
-import { forPartitions } from "../queue-groups.js";
+import type { CallContext } from "../../../../base/call-context.ts";
+import type { EndedState, EndKey, ListedJob } from "../../../../core/broker/queues/queues-port.ts";
+import { newestFirst } from "../../../../core/broker/queues/results/newest-jobs.ts";
+import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
+import type { Routing } from "../../routing.ts";
+import { allAnswered, askPartitions } from "../ask-partitions.ts";
+import { forPartitions } from "../queue-groups.ts";
 
 /** The approximate number of candidates that all partitions together send for one page. */
 const CANDIDATES_MAX = 50_000;

@@ -1,6 +1,6 @@
-import { features } from "../../../../base/feature-level.js";
-import { requireFeature } from "../../../../base/refusals.js";
-import type { Routing } from "../../routing.js";
+import { features } from "../../../../base/feature-level.ts";
+import { requireFeature } from "../../../../base/refusals.ts";
+import type { Routing } from "../../routing.ts";
 
 /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
 export function checkResultsLevel({ view }: Routing): void {

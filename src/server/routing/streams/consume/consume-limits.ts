@@ -1,4 +1,4 @@
-import { MIB } from "../../../../base/limits.js";
+import { MIB } from "../../../../base/limits.ts";
 
 export const consumeLimits = {
   progressTimeoutMs: 300_000,

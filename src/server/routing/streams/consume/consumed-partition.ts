@@ -1,7 +1,7 @@
-import type { QuireError } from "../../../../base/errors.js";
-import type { Timer } from "../../../../base/ports.js";
-import type { Owned } from "../../../../core/broker/groups/member-session.js";
-import { RecordWindow } from "./record-window.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import type { Owned } from "../../../../core/broker/groups/member-session.ts";
+import { RecordWindow } from "./record-window.ts";
 
 /** `ConsumePosition` of group.proto. */
 export interface ConsumePosition extends Owned {

@@ -1,17 +1,17 @@
-import { QuireError, type Reason } from "../../../../base/errors.js";
-import { offset as toOffset } from "../../../../base/ids.js";
-import type { Owned } from "../../../../core/broker/groups/member-session.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
-import type { GroupEntry } from "../../enter-group.js";
-import { commitOffsets, committedOffsets } from "../../group-offsets.js";
-import type { CommitResult, GroupOffset } from "../../request-types.js";
-import type { Routing } from "../../routing.js";
-import { isMissing } from "../../topic-lookup.js";
-import { consumeLimits } from "./consume-limits.js";
-import { ConsumedPartition, type ConsumePosition } from "./consumed-partition.js";
-import { LeaderRequests } from "./leader-requests.js";
-import type { RecordWindow } from "./record-window.js";
-import { type MemberEvents, RelayedMember } from "./relayed-member.js";
+import { QuireError, type Reason } from "../../../../base/errors.ts";
+import { offset as toOffset } from "../../../../base/ids.ts";
+import type { Owned } from "../../../../core/broker/groups/member-session.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
+import type { GroupEntry } from "../../enter-group.ts";
+import { commitOffsets, committedOffsets } from "../../group-offsets.ts";
+import type { CommitResult, GroupOffset } from "../../request-types.ts";
+import type { Routing } from "../../routing.ts";
+import { isMissing } from "../../topic-lookup.ts";
+import { consumeLimits } from "./consume-limits.ts";
+import { ConsumedPartition, type ConsumePosition } from "./consumed-partition.ts";
+import { LeaderRequests } from "./leader-requests.ts";
+import type { RecordWindow } from "./record-window.ts";
+import { type MemberEvents, RelayedMember } from "./relayed-member.ts";
 
 export interface ConsumerPlan {
   readonly entry: GroupEntry;

@@ -1,10 +1,10 @@
-import { type CallContext, countdown, ownCall } from "../../../../base/call-context.js";
-import { QuireError, toQuireError } from "../../../../base/errors.js";
-import type { NodeId } from "../../../../base/ids.js";
-import type { Timer } from "../../../../base/ports.js";
-import type { Routing } from "../../routing.js";
-import { consumeLimits } from "./consume-limits.js";
-import type { ConsumedPartition } from "./consumed-partition.js";
+import { type CallContext, countdown, ownCall } from "../../../../base/call-context.ts";
+import { QuireError, toQuireError } from "../../../../base/errors.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import type { Routing } from "../../routing.ts";
+import { consumeLimits } from "./consume-limits.ts";
+import type { ConsumedPartition } from "./consumed-partition.ts";
 
 export interface LeaderRequest<Answer> {
   isNeeded(partition: ConsumedPartition): boolean;

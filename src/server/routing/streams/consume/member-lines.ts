@@ -1,13 +1,13 @@
 /** The coordinator's end of the line with which another broker, or this one, is a group member for its client. */
-import { countdown, ownCall } from "../../../../base/call-context.js";
-import { toRefusal } from "../../../../base/errors.js";
-import type { MemberHandle } from "../../../../core/broker/groups/group-coordinator.js";
-import type { MemberStream, Owned } from "../../../../core/broker/groups/member-session.js";
-import { ENTER_MS_MAX, type GroupEntry, prepareEntry, replicaSetsOf } from "../../enter-group.js";
-import type { Dial } from "../../peers/lines.js";
-import type { Line, LineEvents } from "../../peers/pipe.js";
-import type { Routing } from "../../routing.js";
-import { StartOffsets } from "../../start-offsets.js";
+import { countdown, ownCall } from "../../../../base/call-context.ts";
+import { toRefusal } from "../../../../base/errors.ts";
+import type { MemberHandle } from "../../../../core/broker/groups/group-coordinator.ts";
+import type { MemberStream, Owned } from "../../../../core/broker/groups/member-session.ts";
+import { ENTER_MS_MAX, type GroupEntry, prepareEntry, replicaSetsOf } from "../../enter-group.ts";
+import type { Dial } from "../../peers/lines.ts";
+import type { Line, LineEvents } from "../../peers/pipe.ts";
+import type { Routing } from "../../routing.ts";
+import { StartOffsets } from "../../start-offsets.ts";
 
 export interface MemberGreeting {
   readonly entry: GroupEntry;

@@ -1,12 +1,12 @@
-import { assert } from "../../../../base/assert.js";
-import { type QuireError, toRefusal } from "../../../../base/errors.js";
-import type { Offset } from "../../../../base/ids.js";
-import type { Routing } from "../../routing.js";
-import { FeedReader, type FollowedBatches } from "../follow/feed-reader.js";
-import type { Feeds } from "../follow/feeds.js";
-import type { FeedTarget } from "../follow/partition-read.js";
-import type { ReaderTurns, TurnTaker } from "../follow/reader-turns.js";
-import type { ConsumedPartition } from "./consumed-partition.js";
+import { assert } from "../../../../base/assert.ts";
+import { type QuireError, toRefusal } from "../../../../base/errors.ts";
+import type { Offset } from "../../../../base/ids.ts";
+import type { Routing } from "../../routing.ts";
+import { FeedReader, type FollowedBatches } from "../follow/feed-reader.ts";
+import type { Feeds } from "../follow/feeds.ts";
+import type { FeedTarget } from "../follow/partition-read.ts";
+import type { ReaderTurns, TurnTaker } from "../follow/reader-turns.ts";
+import type { ConsumedPartition } from "./consumed-partition.ts";
 
 export interface PartitionTurn {
   readonly reader: PartitionReader;

@@ -1,14 +1,14 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { NodeId } from "../../../../base/ids.js";
-import type { Timer } from "../../../../base/ports.js";
-import { notConnected } from "../../../../base/refusals.js";
-import { retryDelayMs } from "../../../../base/retry.js";
-import { chooseCoordinator } from "../../../../core/broker/groups/choose-coordinator.js";
-import type { Owned } from "../../../../core/broker/groups/member-session.js";
-import type { Line } from "../../peers/pipe.js";
-import type { Routing } from "../../routing.js";
-import { consumeLimits } from "./consume-limits.js";
-import type { CoordinatorNote, MemberGreeting, MemberNote } from "./member-lines.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import type { Timer } from "../../../../base/ports.ts";
+import { notConnected } from "../../../../base/refusals.ts";
+import { retryDelayMs } from "../../../../base/retry.ts";
+import { chooseCoordinator } from "../../../../core/broker/groups/choose-coordinator.ts";
+import type { Owned } from "../../../../core/broker/groups/member-session.ts";
+import type { Line } from "../../peers/pipe.ts";
+import type { Routing } from "../../routing.ts";
+import { consumeLimits } from "./consume-limits.ts";
+import type { CoordinatorNote, MemberGreeting, MemberNote } from "./member-lines.ts";
 
 export interface MemberEvents {
   /** Returns the partitions whose records the client may still process, or whose last commit is under way. */

@@ -1,9 +1,9 @@
-import { Fifo } from "../../../../base/algorithms/fifo.js";
-import { assert } from "../../../../base/assert.js";
-import { type Offset, offset } from "../../../../base/ids.js";
-import type { FetchedBatch } from "../../fetched-batch.js";
-import { followLimits } from "./follow-limits.js";
-import type { ReadBatches } from "./partition-read.js";
+import { Fifo } from "../../../../base/algorithms/fifo.ts";
+import { assert } from "../../../../base/assert.ts";
+import { type Offset, offset } from "../../../../base/ids.ts";
+import type { FetchedBatch } from "../../fetched-batch.ts";
+import { followLimits } from "./follow-limits.ts";
+import type { ReadBatches } from "./partition-read.ts";
 
 /** A batch or a gap. It begins where the entry before it ends. */
 interface Entry {

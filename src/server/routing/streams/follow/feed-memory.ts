@@ -1,7 +1,7 @@
-import { Fifo } from "../../../../base/algorithms/fifo.js";
-import type { Offset } from "../../../../base/ids.js";
-import type { Clock, Timer } from "../../../../base/ports.js";
-import { followLimits } from "./follow-limits.js";
+import { Fifo } from "../../../../base/algorithms/fifo.ts";
+import type { Offset } from "../../../../base/ids.ts";
+import type { Clock, Timer } from "../../../../base/ports.ts";
+import { followLimits } from "./follow-limits.ts";
 
 interface Window {
   /** Drops the batches before `end`, if the window still has them. */

@@ -1,10 +1,10 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { Offset } from "../../../../base/ids.js";
-import type { Position } from "../../../../core/broker/data-plane-port.js";
-import type { Feed } from "./feed.js";
-import { type FeedPlace, Feeds } from "./feeds.js";
-import { LeaderRead } from "./leader-read.js";
-import type { FeedTarget, ReadBatches } from "./partition-read.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { Offset } from "../../../../base/ids.ts";
+import type { Position } from "../../../../core/broker/data-plane-port.ts";
+import type { Feed } from "./feed.ts";
+import { type FeedPlace, Feeds } from "./feeds.ts";
+import { LeaderRead } from "./leader-read.ts";
+import type { FeedTarget, ReadBatches } from "./partition-read.ts";
 
 export interface FollowedBatches extends ReadBatches {
   readonly partition: number;

@@ -1,10 +1,10 @@
-import type { QuireError } from "../../../../base/errors.js";
-import type { Offset } from "../../../../base/ids.js";
-import { BatchWindow } from "./batch-window.js";
-import type { FeedMemory } from "./feed-memory.js";
-import { followLimits } from "./follow-limits.js";
-import { LeaderRead, type LeaderReadParts } from "./leader-read.js";
-import { bodyBytesOf, type FeedTarget, type ReadBatches } from "./partition-read.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import type { Offset } from "../../../../base/ids.ts";
+import { BatchWindow } from "./batch-window.ts";
+import type { FeedMemory } from "./feed-memory.ts";
+import { followLimits } from "./follow-limits.ts";
+import { LeaderRead, type LeaderReadParts } from "./leader-read.ts";
+import { bodyBytesOf, type FeedTarget, type ReadBatches } from "./partition-read.ts";
 
 export interface FeedOptions {
   readonly parts: LeaderReadParts;

@@ -1,8 +1,8 @@
-import type { Offset } from "../../../../base/ids.js";
-import { Feed } from "./feed.js";
-import { FeedMemory } from "./feed-memory.js";
-import type { LeaderReadParts } from "./leader-read.js";
-import type { FeedTarget } from "./partition-read.js";
+import type { Offset } from "../../../../base/ids.ts";
+import { Feed } from "./feed.ts";
+import { FeedMemory } from "./feed-memory.ts";
+import type { LeaderReadParts } from "./leader-read.ts";
+import type { FeedTarget } from "./partition-read.ts";
 
 /** A reader's place among the feeds of a broker. */
 export interface FeedPlace {

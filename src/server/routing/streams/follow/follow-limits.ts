@@ -1,5 +1,5 @@
-import { assert } from "../../../../base/assert.js";
-import { limits, MIB } from "../../../../base/limits.js";
+import { assert } from "../../../../base/assert.ts";
+import { limits, MIB } from "../../../../base/limits.ts";
 
 export const followLimits = {
   /** The batches in the windows of all feeds of a broker. */

@@ -1,16 +1,16 @@
-import { InvariantError } from "../../../../base/assert.js";
-import type { QuireError } from "../../../../base/errors.js";
-import { FollowerPause } from "../../../../base/follower-pause.js";
-import type { NodeId, Offset } from "../../../../base/ids.js";
-import type { Random, Timer } from "../../../../base/ports.js";
-import { leaderUnknown } from "../../../../base/refusals.js";
-import { mayRetryRead, retryDelayMs } from "../../../../base/retry.js";
-import type { Position } from "../../../../core/broker/data-plane-port.js";
-import { nearBroker } from "../../near-broker.js";
-import { otherBroker } from "../../remote-broker.js";
-import { isMissing } from "../../topic-lookup.js";
-import { followLimits } from "./follow-limits.js";
-import { LocalRead, type LocalReadParts } from "./local-read.js";
+import { InvariantError } from "../../../../base/assert.ts";
+import type { QuireError } from "../../../../base/errors.ts";
+import { FollowerPause } from "../../../../base/follower-pause.ts";
+import type { NodeId, Offset } from "../../../../base/ids.ts";
+import type { Random, Timer } from "../../../../base/ports.ts";
+import { leaderUnknown } from "../../../../base/refusals.ts";
+import { mayRetryRead, retryDelayMs } from "../../../../base/retry.ts";
+import type { Position } from "../../../../core/broker/data-plane-port.ts";
+import { nearBroker } from "../../near-broker.ts";
+import { otherBroker } from "../../remote-broker.ts";
+import { isMissing } from "../../topic-lookup.ts";
+import { followLimits } from "./follow-limits.ts";
+import { LocalRead, type LocalReadParts } from "./local-read.ts";
 import {
   bodyBytesOf,
   type FeedTarget,
@@ -18,7 +18,7 @@ import {
   type PartitionReadEvents,
   type ReadBatches,
   type RemoteReads,
-} from "./partition-read.js";
+} from "./partition-read.ts";
 
 export interface LeaderReadParts extends LocalReadParts {
   readonly random: Random;

@@ -1,15 +1,15 @@
-import { toQuireError } from "../../../../base/errors.js";
-import { limits } from "../../../../base/limits.js";
-import type { Clock } from "../../../../base/ports.js";
-import type { DataPlane, PartitionReader } from "../../../../core/broker/data-plane-port.js";
-import type { ClusterView } from "../../../../core/cluster/view.js";
-import { batchesForBroker } from "../../fetched-batch.js";
+import { toQuireError } from "../../../../base/errors.ts";
+import { limits } from "../../../../base/limits.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import type { DataPlane, PartitionReader } from "../../../../core/broker/data-plane-port.ts";
+import type { ClusterView } from "../../../../core/cluster/view.ts";
+import { batchesForBroker } from "../../fetched-batch.ts";
 import {
   bodyBytesOf,
   type PartitionRead,
   type PartitionReadEvents,
   type PartitionReadRequest,
-} from "./partition-read.js";
+} from "./partition-read.ts";
 
 export interface LocalReadParts {
   readonly view: ClusterView;

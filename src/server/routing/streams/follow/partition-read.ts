@@ -2,11 +2,11 @@
  * The port through which a feed reads a partition at one broker. `local-read.ts` implements it for this broker, and the
  * relay for the others.
  */
-import type { QuireError } from "../../../../base/errors.js";
-import type { Offset, ReplicaSetId } from "../../../../base/ids.js";
-import type { Position } from "../../../../core/broker/data-plane-port.js";
-import type { BrokerInfo, TopicPartition } from "../../../../core/cluster/view.js";
-import type { FetchedBatch } from "../../fetched-batch.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import type { Offset, ReplicaSetId } from "../../../../base/ids.ts";
+import type { Position } from "../../../../core/broker/data-plane-port.ts";
+import type { BrokerInfo, TopicPartition } from "../../../../core/cluster/view.ts";
+import type { FetchedBatch } from "../../fetched-batch.ts";
 
 export interface FeedTarget extends TopicPartition {
   readonly topicId: string;

@@ -1,6 +1,6 @@
-import type { Clock, Timer } from "../../../../base/ports.js";
-import type { FollowedBatches } from "./feed-reader.js";
-import { followLimits } from "./follow-limits.js";
+import type { Clock, Timer } from "../../../../base/ports.ts";
+import type { FollowedBatches } from "./feed-reader.ts";
+import { followLimits } from "./follow-limits.ts";
 
 /** The part of a `FeedReader` that takes turns. */
 export interface TurnTaker<Read> {

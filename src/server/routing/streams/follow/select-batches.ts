@@ -1,13 +1,13 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { RecordMatcher } from "../../../../base/filters/compile-filter.js";
-import { logIndex, offset, type ReplicaSetId, term } from "../../../../base/ids.js";
-import { EntryKind } from "../../../../base/records/entry-kind.js";
-import { BodyFormat, type Frame } from "../../../../base/records/frame.js";
-import type { RecordBatchHeader } from "../../../../base/records/record-batch.js";
-import type { ClientLane } from "../../../../base/scheduler/scheduler.js";
-import type { DataPlane } from "../../../../core/broker/data-plane-port.js";
-import { type FetchedBatch, fetchedBatch } from "../../fetched-batch.js";
-import type { FollowedBatches } from "./feed-reader.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { RecordMatcher } from "../../../../base/filters/compile-filter.ts";
+import { logIndex, offset, type ReplicaSetId, term } from "../../../../base/ids.ts";
+import { EntryKind } from "../../../../base/records/entry-kind.ts";
+import { BodyFormat, type Frame } from "../../../../base/records/frame.ts";
+import type { RecordBatchHeader } from "../../../../base/records/record-batch.ts";
+import type { ClientLane } from "../../../../base/scheduler/scheduler.ts";
+import type { DataPlane } from "../../../../core/broker/data-plane-port.ts";
+import { type FetchedBatch, fetchedBatch } from "../../fetched-batch.ts";
+import type { FollowedBatches } from "./feed-reader.ts";
 
 export interface BatchSelection {
   readonly read: FollowedBatches;

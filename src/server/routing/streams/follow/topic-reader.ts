@@ -1,21 +1,21 @@
-import type { Permission } from "../../../../base/access/access.js";
-import { topicSubscription } from "../../../../base/connections/subscription-log.js";
-import { QuireError, toQuireError } from "../../../../base/errors.js";
-import type { RecordMatcher } from "../../../../base/filters/compile-filter.js";
-import type { Offset } from "../../../../base/ids.js";
-import { onAbort } from "../../../../base/on-abort.js";
-import { topicNotFound } from "../../../../base/refusals.js";
-import { HeldChildren } from "../../../../base/topics/held-children.js";
-import { servedBytesMaxOf } from "../../../../base/topics/size-limits.js";
-import type { ReaderLog, ReaderOptions } from "../../../../base/traffic/traffic-log.js";
-import type { Position } from "../../../../core/broker/data-plane-port.js";
-import type { PartitionInfo, TopicInfo } from "../../../../core/cluster/view.js";
-import type { CallOutflow, SessionCall } from "../../../security/session-call.js";
-import type { Routing } from "../../routing.js";
-import { FeedReader, type FollowedBatches } from "./feed-reader.js";
-import { bodyBytesOf } from "./partition-read.js";
-import { ReaderTurns } from "./reader-turns.js";
-import { selectBatches } from "./select-batches.js";
+import type { Permission } from "../../../../base/access/access.ts";
+import { topicSubscription } from "../../../../base/connections/subscription-log.ts";
+import { QuireError, toQuireError } from "../../../../base/errors.ts";
+import type { RecordMatcher } from "../../../../base/filters/compile-filter.ts";
+import type { Offset } from "../../../../base/ids.ts";
+import { onAbort } from "../../../../base/on-abort.ts";
+import { topicNotFound } from "../../../../base/refusals.ts";
+import { HeldChildren } from "../../../../base/topics/held-children.ts";
+import { servedBytesMaxOf } from "../../../../base/topics/size-limits.ts";
+import type { ReaderLog, ReaderOptions } from "../../../../base/traffic/traffic-log.ts";
+import type { Position } from "../../../../core/broker/data-plane-port.ts";
+import type { PartitionInfo, TopicInfo } from "../../../../core/cluster/view.ts";
+import type { CallOutflow, SessionCall } from "../../../security/session-call.ts";
+import type { Routing } from "../../routing.ts";
+import { FeedReader, type FollowedBatches } from "./feed-reader.ts";
+import { bodyBytesOf } from "./partition-read.ts";
+import { ReaderTurns } from "./reader-turns.ts";
+import { selectBatches } from "./select-batches.ts";
 
 /** The records of a topic that a client follows. */
 export interface TopicSelection {

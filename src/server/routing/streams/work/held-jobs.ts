@@ -1,5 +1,5 @@
-import { relayedWorkLimits } from "../../../../base/limits.js";
-import type { LeasedOffsets } from "../../../../core/broker/queues/queues-port.js";
+import { relayedWorkLimits } from "../../../../base/limits.ts";
+import type { LeasedOffsets } from "../../../../core/broker/queues/queues-port.ts";
 
 export interface HeldJobsEvents {
   /** The worker should stop these jobs. */

@@ -1,9 +1,9 @@
-import { QuireError, toQuireError } from "../../../../base/errors.js";
-import { relayedWorkLimits } from "../../../../base/limits.js";
-import type { LocalQueue } from "../../../../core/broker/queues/local-queue.js";
-import type { LocalQueues } from "../../../../core/broker/queues/local-queues.js";
-import type { LeaseDelivery, LeasedOffsets, Taker, Verdict } from "../../../../core/broker/queues/queues-port.js";
-import { attachWorker } from "../../queues/attach-worker.js";
+import { QuireError, toQuireError } from "../../../../base/errors.ts";
+import { relayedWorkLimits } from "../../../../base/limits.ts";
+import type { LocalQueue } from "../../../../core/broker/queues/local-queue.ts";
+import type { LocalQueues } from "../../../../core/broker/queues/local-queues.ts";
+import type { LeaseDelivery, LeasedOffsets, Taker, Verdict } from "../../../../core/broker/queues/queues-port.ts";
+import { attachWorker } from "../../queues/attach-worker.ts";
 import type {
   NumberedSettlement,
   WorkChannel,
@@ -11,7 +11,7 @@ import type {
   WorkerIdentity,
   WorkOrder,
   WorkReport,
-} from "./work-channel.js";
+} from "./work-channel.ts";
 
 const NONE: readonly never[] = [];
 

@@ -1,8 +1,8 @@
-import { InFlightMap } from "../../../../base/algorithms/in-flight-map.js";
-import { QuireError } from "../../../../base/errors.js";
-import { relayedWorkLimits } from "../../../../base/limits.js";
-import type { Settlement, Verdict } from "../../../../core/broker/queues/queues-port.js";
-import type { NumberedSettlement, WorkReport } from "./work-channel.js";
+import { InFlightMap } from "../../../../base/algorithms/in-flight-map.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import { relayedWorkLimits } from "../../../../base/limits.ts";
+import type { Settlement, Verdict } from "../../../../core/broker/queues/queues-port.ts";
+import type { NumberedSettlement, WorkReport } from "./work-channel.ts";
 
 export type Answer = Omit<Verdict, "cancelled">;
 

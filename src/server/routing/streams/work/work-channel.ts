@@ -2,15 +2,15 @@
  * The port for the connection of one worker to one leader. Its messages mean the same as those of the Work stream in
  * queue.proto.
  */
-import type { QuireError } from "../../../../base/errors.js";
+import type { QuireError } from "../../../../base/errors.ts";
 import type {
   LeaseDelivery,
   LeasedOffsets,
   Settlement,
   Taker,
   Verdict,
-} from "../../../../core/broker/queues/queues-port.js";
-import type { BrokerInfo } from "../../../../core/cluster/view.js";
+} from "../../../../core/broker/queues/queues-port.ts";
+import type { BrokerInfo } from "../../../../core/cluster/view.ts";
 
 export type WorkerIdentity = Pick<Taker, "workerId" | "description" | "leaseMs" | "concurrency"> & {
   readonly queueId: number;

@@ -1,7 +1,7 @@
-import type { QuireError } from "../../../../base/errors.js";
-import type { NodeId } from "../../../../base/ids.js";
-import { relayedWorkLimits } from "../../../../base/limits.js";
-import type { NumberedSettlement, WorkChannel, WorkChannelEvents, WorkReport } from "./work-channel.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import { relayedWorkLimits } from "../../../../base/limits.ts";
+import type { NumberedSettlement, WorkChannel, WorkChannelEvents, WorkReport } from "./work-channel.ts";
 
 export interface WorkLinkParts {
   readonly nodeId: NodeId;

@@ -1,15 +1,15 @@
-import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { NodeId } from "../../../../base/ids.js";
-import { relayedWorkLimits } from "../../../../base/limits.js";
-import { type PrioritySet, PriorityShare } from "../../../../base/queues/priority-share.js";
-import { retryDelayMs } from "../../../../base/retry.js";
-import type { LeaseDelivery } from "../../../../core/broker/queues/queues-port.js";
-import { otherBroker } from "../../remote-broker.js";
-import type { Routing } from "../../routing.js";
-import { LocalChannel } from "./local-channel.js";
-import type { WorkChannel, WorkChannelEvents, WorkerIdentity, WorkReport } from "./work-channel.js";
-import { WorkLink } from "./work-link.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.ts";
+import { QuireError } from "../../../../base/errors.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import { relayedWorkLimits } from "../../../../base/limits.ts";
+import { type PrioritySet, PriorityShare } from "../../../../base/queues/priority-share.ts";
+import { retryDelayMs } from "../../../../base/retry.ts";
+import type { LeaseDelivery } from "../../../../core/broker/queues/queues-port.ts";
+import { otherBroker } from "../../remote-broker.ts";
+import type { Routing } from "../../routing.ts";
+import { LocalChannel } from "./local-channel.ts";
+import type { WorkChannel, WorkChannelEvents, WorkerIdentity, WorkReport } from "./work-channel.ts";
+import { WorkLink } from "./work-link.ts";
 
 export type WorkRouting = Pick<Routing, "view" | "queues" | "clock" | "random" | "scheduler" | "openWorkChannel">;
 

@@ -1,9 +1,9 @@
-import type { QuireError } from "../../../../base/errors.js";
-import type { ClientLane } from "../../../../base/scheduler/scheduler.js";
-import type { Slot } from "../../../../core/broker/partition/deadlines.js";
-import type { WrittenRecords } from "../../plain-record.js";
-import type { EncodedPart } from "./shared-batch.js";
-import type { ChainLink } from "./write-chain.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import type { ClientLane } from "../../../../base/scheduler/scheduler.ts";
+import type { Slot } from "../../../../core/broker/partition/deadlines.ts";
+import type { WrittenRecords } from "../../plain-record.ts";
+import type { EncodedPart } from "./shared-batch.ts";
+import type { ChainLink } from "./write-chain.ts";
 
 export type Outcome = WrittenRecords | QuireError;
 

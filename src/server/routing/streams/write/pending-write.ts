@@ -1,13 +1,13 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { PartitionInfo, TopicInfo } from "../../../../core/cluster/view.js";
-import { distributeRecords } from "../../append.js";
-import type { PartitionRecords } from "../../plain-record.js";
-import type { Routing } from "../../routing.js";
-import type { WrittenPart } from "../write.js";
-import type { Outcome, Part, PartTerms } from "./part.js";
-import { type EncodedPart, encodeAgain, recordsOf } from "./shared-batch.js";
-import type { WriteQueue } from "./write-queue.js";
-import type { Writer } from "./writer.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { PartitionInfo, TopicInfo } from "../../../../core/cluster/view.ts";
+import { distributeRecords } from "../../append.ts";
+import type { PartitionRecords } from "../../plain-record.ts";
+import type { Routing } from "../../routing.ts";
+import type { WrittenPart } from "../write.ts";
+import type { Outcome, Part, PartTerms } from "./part.ts";
+import { type EncodedPart, encodeAgain, recordsOf } from "./shared-batch.ts";
+import type { WriteQueue } from "./write-queue.ts";
+import type { Writer } from "./writer.ts";
 
 /** Lacks the plain records, which would keep the client's whole message in memory. */
 interface QueuedPart extends Omit<PartitionRecords, "records"> {

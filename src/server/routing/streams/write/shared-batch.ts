@@ -1,13 +1,13 @@
 /** Joins the records of several writes to one batch, and divides its result among them. */
-import { QuireError } from "../../../../base/errors.js";
-import { offset } from "../../../../base/ids.js";
-import { writeLimits } from "../../../../base/limits.js";
-import { type BatchJob, type Duplicate, jobFeaturesBytes } from "../../../../base/queues/job-options.js";
-import { excessBytesOf } from "../../../../base/topics/size-limits.js";
-import { mergeRecords } from "../../../../core/broker/merge/merge-records.js";
-import { RecordsCursor } from "../../../../wire/codecs/records-codec.js";
-import { encodeRecords, type PlainBatch } from "../../encode-batch.js";
-import { jobsOf, type PlainRecord, type WrittenRecords } from "../../plain-record.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { offset } from "../../../../base/ids.ts";
+import { writeLimits } from "../../../../base/limits.ts";
+import { type BatchJob, type Duplicate, jobFeaturesBytes } from "../../../../base/queues/job-options.ts";
+import { excessBytesOf } from "../../../../base/topics/size-limits.ts";
+import { mergeRecords } from "../../../../core/broker/merge/merge-records.ts";
+import { RecordsCursor } from "../../../../wire/codecs/records-codec.ts";
+import { encodeRecords, type PlainBatch } from "../../encode-batch.ts";
+import { jobsOf, type PlainRecord, type WrittenRecords } from "../../plain-record.ts";
 
 /**
  * The records of one write for one partition. They are encoded on arrival, because slices would keep the client's whole

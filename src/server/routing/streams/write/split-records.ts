@@ -1,4 +1,4 @@
-import type { PlainRecord } from "../../plain-record.js";
+import type { PlainRecord } from "../../plain-record.ts";
 
 /** More than the encoding adds to a record or a header. */
 const OVERHEAD_BYTES = 16;

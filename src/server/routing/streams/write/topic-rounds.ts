@@ -1,7 +1,7 @@
 /** Aligns the batches that the partitions of a topic send. */
 
-import type { Clock } from "../../../../base/ports.js";
-import { Rounds } from "../../../../base/scheduler/rounds.js";
+import type { Clock } from "../../../../base/ports.ts";
+import { Rounds } from "../../../../base/scheduler/rounds.ts";
 
 /** With fewer writes in flight, a topic is not busy, and none of its queues waits. */
 export const ROUND_WRITES_MIN = 8;

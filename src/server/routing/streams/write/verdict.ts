@@ -1,7 +1,7 @@
 /** Decides what becomes of a batch after a failed attempt. */
-import { unreachable } from "../../../../base/assert.js";
-import type { QuireError, Reason } from "../../../../base/errors.js";
-import { NoAnswerError } from "../../../../base/no-answer-error.js";
+import { unreachable } from "../../../../base/assert.ts";
+import type { QuireError, Reason } from "../../../../base/errors.ts";
+import { NoAnswerError } from "../../../../base/no-answer-error.ts";
 
 export type Verdict =
   /** The batch may be in the log. Only the identical batch may be sent, which the partition recognises. */

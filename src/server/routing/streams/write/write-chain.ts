@@ -1,4 +1,4 @@
-import { QuireError } from "../../../../base/errors.js";
+import { QuireError } from "../../../../base/errors.ts";
 
 /** The place of one write in its chain. */
 export interface ChainLink {

@@ -1,6 +1,6 @@
 /** The errors with which a queue ends a write itself. `last` is the error of its last attempt. */
-import { QuireError } from "../../../../base/errors.js";
-import type { TopicPartition } from "../../../../core/cluster/view.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { TopicPartition } from "../../../../core/cluster/view.ts";
 
 const lastWords = (last: QuireError | undefined): string =>
   last === undefined ? "" : ` (the last attempt ended with ${last.reason})`;

@@ -1,5 +1,5 @@
-import { type QuireError, toQuireError } from "../../../../base/errors.js";
-import type { ProducerInfo } from "../../../../core/cluster/view.js";
+import { type QuireError, toQuireError } from "../../../../base/errors.ts";
+import type { ProducerInfo } from "../../../../core/cluster/view.ts";
 
 interface Identity extends ProducerInfo {
   usedEpochs: number;

@@ -1,8 +1,8 @@
 /** The port through which a broker sends its own batches to the leaders on other brokers. */
-import type { QuireError } from "../../../../base/errors.js";
-import type { ProduceRequest } from "../../../../core/broker/data-plane-port.js";
-import type { BrokerInfo } from "../../../../core/cluster/view.js";
-import type { WrittenRecords } from "../../plain-record.js";
+import type { QuireError } from "../../../../base/errors.ts";
+import type { ProduceRequest } from "../../../../core/broker/data-plane-port.ts";
+import type { BrokerInfo } from "../../../../core/cluster/view.ts";
+import type { WrittenRecords } from "../../plain-record.ts";
 
 export interface WriteRelay {
   /**

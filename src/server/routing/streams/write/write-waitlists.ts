@@ -1,5 +1,5 @@
-import { QuireError } from "../../../../base/errors.js";
-import { writeLimits } from "../../../../base/limits.js";
+import { QuireError } from "../../../../base/errors.ts";
+import { writeLimits } from "../../../../base/limits.ts";
 
 interface Waitlist {
   /** Resolves after the last write in the waitlist. Never rejects. */

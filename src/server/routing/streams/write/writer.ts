@@ -1,16 +1,16 @@
-import { QuireError } from "../../../../base/errors.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
-import { writeLimits } from "../../../../base/limits.js";
-import type { Clock } from "../../../../base/ports.js";
-import type { SizeLimits } from "../../../../base/topics/size-limits.js";
-import type { DataPlane } from "../../../../core/broker/data-plane-port.js";
-import { Deadlines } from "../../../../core/broker/partition/deadlines.js";
-import type { ClusterView, PartitionInfo, ProducerInfo, TopicInfo, ViewChange } from "../../../../core/cluster/view.js";
-import { TopicRounds } from "./topic-rounds.js";
-import { WriteProducer } from "./write-producer.js";
-import { WriteQueue } from "./write-queue.js";
-import type { WriteRelay } from "./write-relay.js";
-import { WriteWaitlists } from "./write-waitlists.js";
+import { QuireError } from "../../../../base/errors.ts";
+import type { ReplicaSetId } from "../../../../base/ids.ts";
+import { writeLimits } from "../../../../base/limits.ts";
+import type { Clock } from "../../../../base/ports.ts";
+import type { SizeLimits } from "../../../../base/topics/size-limits.ts";
+import type { DataPlane } from "../../../../core/broker/data-plane-port.ts";
+import { Deadlines } from "../../../../core/broker/partition/deadlines.ts";
+import type { ClusterView, PartitionInfo, ProducerInfo, TopicInfo, ViewChange } from "../../../../core/cluster/view.ts";
+import { TopicRounds } from "./topic-rounds.ts";
+import { WriteProducer } from "./write-producer.ts";
+import { WriteQueue } from "./write-queue.ts";
+import type { WriteRelay } from "./write-relay.ts";
+import { WriteWaitlists } from "./write-waitlists.ts";
 
 export interface WriterSettings {
   readonly relay: WriteRelay;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decodeCursor, encodeCursor } from "../../../../../src/core/broker/backup/details/details-cursor.js";
-import { decodeDetails, encodeDetails } from "../../../../../src/core/broker/backup/details/details-page.js";
-import { DETAILS, END, FLOW_JOB, POSTPONEMENTS } from "../../../../support/job-details.js";
+import { decodeCursor, encodeCursor } from "../../../../../src/core/broker/backup/details/details-cursor.ts";
+import { decodeDetails, encodeDetails } from "../../../../../src/core/broker/backup/details/details-page.ts";
+import { DETAILS, END, FLOW_JOB, POSTPONEMENTS } from "../../../../support/job-details.ts";
 
 const VERSION_1 =
   "ASAFAWYAA3J1bgABAXQBAQIBcAkAAQABAQYBYwROdz09AANydW4fBAAAAAAACAAAAAAAAQAAAAIAAAAAAQAAAAAAAQAANwEGBw==";

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { postponementsOf } from "../../../../../src/core/broker/backup/details/postponements.js";
-import { ByteReader, ByteWriter } from "../../../../../src/core/broker/formats/bytes.js";
-import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.js";
-import { GroupSteps } from "../../../../../src/core/broker/queues/state/group-steps.js";
-import type { GroupStep } from "../../../../../src/core/broker/queues/state/queue-steps.js";
-import { ATTEMPTS } from "../../../../support/job-details.js";
+import { postponementsOf } from "../../../../../src/core/broker/backup/details/postponements.ts";
+import { ByteReader, ByteWriter } from "../../../../../src/core/broker/formats/bytes.ts";
+import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.ts";
+import { GroupSteps } from "../../../../../src/core/broker/queues/state/group-steps.ts";
+import type { GroupStep } from "../../../../../src/core/broker/queues/state/queue-steps.ts";
+import { ATTEMPTS } from "../../../../support/job-details.ts";
 
 const GRANT = { kind: "grant", group: 1, lease: 1, worker: "w", leaseMs: 1_000, offsets: [0] } as const;
 

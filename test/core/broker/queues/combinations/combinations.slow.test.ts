@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type GroupSpec, HOUR_MS, type JobSpec, MINUTE_MS } from "./job-spec.js";
-import { withModel } from "./with-model.js";
+import { type GroupSpec, HOUR_MS, type JobSpec, MINUTE_MS } from "./job-spec.ts";
+import { withModel } from "./with-model.ts";
 
 const { TEST_THOROUGH, TEST_JOB_SEEDS = TEST_THOROUGH === "1" ? "1..30" : "2..3" } = process.env;
 assert.match(TEST_JOB_SEEDS, /^\d+(\.\.\d+)?$/);

@@ -1,4 +1,4 @@
-import { BACKOFF_MS, type GroupSpec, type JobSpec, MINUTE_MS } from "./job-spec.js";
+import { BACKOFF_MS, type GroupSpec, type JobSpec, MINUTE_MS } from "./job-spec.ts";
 
 type End = "done" | "dead" | "cancelled" | "expired" | "duplicate" | "discarded";
 export type Ending = "succeed" | "throw" | "postpone" | "reject";

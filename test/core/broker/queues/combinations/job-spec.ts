@@ -1,5 +1,5 @@
-import type { OnChildFailure } from "../../../../../src/base/queues/flow-link.js";
-import type { RandomStream } from "../../../../../src/testing/kernel/random-stream.js";
+import type { OnChildFailure } from "../../../../../src/base/queues/flow-link.ts";
+import type { RandomStream } from "../../../../../src/testing/kernel/random-stream.ts";
 
 export const MINUTE_MS = 60_000;
 export const HOUR_MS = 60 * MINUTE_MS;

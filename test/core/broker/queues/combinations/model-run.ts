@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
-import type { Job, JobPlace, Queue, Quire, QuireError } from "../../../../../src/client/index.js";
-import type { TestCluster } from "../../../../../src/testing/test-cluster.js";
-import { type Ending, JobModel, type ModelGroup, type ModelJob, POSTPONED_MS } from "./job-model.js";
-import { BACKOFF_MS, type GroupSpec, type JobSpec, LONG_BACKOFF_MS } from "./job-spec.js";
-import { isOverdue, obstacleOf, overtakesPriority } from "./start-rules.js";
+import type { Job, JobPlace, Queue, Quire, QuireError } from "../../../../../src/client/index.ts";
+import type { TestCluster } from "../../../../../src/testing/test-cluster.ts";
+import { type Ending, JobModel, type ModelGroup, type ModelJob, POSTPONED_MS } from "./job-model.ts";
+import { BACKOFF_MS, type GroupSpec, type JobSpec, LONG_BACKOFF_MS } from "./job-spec.ts";
+import { isOverdue, obstacleOf, overtakesPriority } from "./start-rules.ts";
 
 type Value = Pick<JobSpec, "name" | "isInvalid">;
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import type { Flow, FlowResult, JobPlace, SendResult } from "../../../../../src/client/index.js";
-import type { ModelJob } from "./job-model.js";
-import { HOUR_MS, type JobSpec, type JobSpecs } from "./job-spec.js";
-import type { ModelRun } from "./model-run.js";
+import type { Flow, FlowResult, JobPlace, SendResult } from "../../../../../src/client/index.ts";
+import type { ModelJob } from "./job-model.ts";
+import { HOUR_MS, type JobSpec, type JobSpecs } from "./job-spec.ts";
+import type { ModelRun } from "./model-run.ts";
 
 type Operation = () => Promise<void> | void;
 

@@ -1,5 +1,5 @@
 /** When a job of the model may start, and when it must. */
-import type { ModelJob } from "./job-model.js";
+import type { ModelJob } from "./job-model.ts";
 
 /** A rate may catch up by this time. */
 const BURST_MS = 100;

@@ -1,8 +1,8 @@
-import { RandomStream } from "../../../../../src/testing/kernel/random-stream.js";
-import { startTestCluster } from "../../../../../src/testing/start-test-cluster.js";
-import { type GroupSpec, JobSpecs } from "./job-spec.js";
-import { ModelRun } from "./model-run.js";
-import { RandomOperations } from "./random-operations.js";
+import { RandomStream } from "../../../../../src/testing/kernel/random-stream.ts";
+import { startTestCluster } from "../../../../../src/testing/start-test-cluster.ts";
+import { type GroupSpec, JobSpecs } from "./job-spec.ts";
+import { ModelRun } from "./model-run.ts";
+import { RandomOperations } from "./random-operations.ts";
 
 interface ModelOptions {
   readonly seed: number;

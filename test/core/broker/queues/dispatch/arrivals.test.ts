@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Arrivals } from "../../../../../src/core/broker/queues/dispatch/arrivals.js";
-import { JobSlots } from "../../../../../src/core/broker/queues/dispatch/job-slots.js";
-import * as fc from "../../../../support/fast-check.js";
+import { Arrivals } from "../../../../../src/core/broker/queues/dispatch/arrivals.ts";
+import { JobSlots } from "../../../../../src/core/broker/queues/dispatch/job-slots.ts";
+import * as fc from "../../../../support/fast-check.ts";
 
 function createArrivals() {
   const slots = new JobSlots();

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QueueWriter } from "../../../../../src/core/broker/queues/leader/queue-writer.js";
-import { decodeSteps } from "../../../../../src/core/broker/queues/state/queue-steps.js";
-import { LocalReplica } from "../../../../../src/core/replica/replica.js";
-import { EntryKind } from "../../../../../src/core/replica/replica-ports.js";
-import { startTestCluster } from "../../../../../src/testing/start-test-cluster.js";
-import { TestTimeline } from "../../../../../src/testing/test-timeline.js";
-import { clusterWithTopic, Inbox } from "../../../../testing/support.js";
+import { QueueWriter } from "../../../../../src/core/broker/queues/leader/queue-writer.ts";
+import { decodeSteps } from "../../../../../src/core/broker/queues/state/queue-steps.ts";
+import { LocalReplica } from "../../../../../src/core/replica/replica.ts";
+import { EntryKind } from "../../../../../src/core/replica/replica-ports.ts";
+import { startTestCluster } from "../../../../../src/testing/start-test-cluster.ts";
+import { TestTimeline } from "../../../../../src/testing/test-timeline.ts";
+import { clusterWithTopic, Inbox } from "../../../../testing/support.ts";
 
 test("a trim aborts the running jobs that it discards, before the next jobs of their keys begin", async (t) => {
   const { topic } = await clusterWithTopic(t);

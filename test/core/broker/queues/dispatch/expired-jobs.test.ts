@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterWithTopic } from "../../../../testing/support.js";
+import { clusterWithTopic } from "../../../../testing/support.ts";
 
 test("a job that has expired in a pause does not overtake an earlier dead letter when both are retried", async (t) => {
   const { cluster, topic } = await clusterWithTopic(t, { brokers: 1 });

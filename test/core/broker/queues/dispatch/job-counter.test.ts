@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { JobCounter } from "../../../../../src/core/broker/queues/dispatch/job-counter.js";
-import { UNTRIED } from "../../../../../src/core/broker/queues/state/tried-jobs.js";
-import { leaderOf, NOW_MS } from "../leader/led-partition.js";
-import { Partition } from "../state/partition.js";
+import { JobCounter } from "../../../../../src/core/broker/queues/dispatch/job-counter.ts";
+import { UNTRIED } from "../../../../../src/core/broker/queues/state/tried-jobs.ts";
+import { leaderOf, NOW_MS } from "../leader/led-partition.ts";
+import { Partition } from "../state/partition.ts";
 
 test("a count stays sliced, and invents no waiting jobs, although all pages of marks change during its pauses", async (context) => {
   const [pages, pageMarks] = [400, 256];

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { Queue, SendOptions, Topic, WorkOptions } from "../../../../../src/client/index.js";
-import { JobFilter } from "../../../../../src/core/broker/queues/dispatch/job-filter.js";
-import type { JobBatch } from "../../../../../src/core/broker/queues/leader/job-batch.js";
-import { recordCodec } from "../../../../../src/node/record-codec.js";
-import { clusterWithTopic } from "../../../../testing/support.js";
-import { leaderOf } from "../leader/led-partition.js";
-import { Partition } from "../state/partition.js";
-import { withGroup } from "../with-group.js";
+import type { Queue, SendOptions, Topic, WorkOptions } from "../../../../../src/client/index.ts";
+import { JobFilter } from "../../../../../src/core/broker/queues/dispatch/job-filter.ts";
+import type { JobBatch } from "../../../../../src/core/broker/queues/leader/job-batch.ts";
+import { recordCodec } from "../../../../../src/node/record-codec.ts";
+import { clusterWithTopic } from "../../../../testing/support.ts";
+import { leaderOf } from "../leader/led-partition.ts";
+import { Partition } from "../state/partition.ts";
+import { withGroup } from "../with-group.ts";
 
 const EU = { key: "eu.#" };
 const US = { key: "us.#" };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterWithTopic, Inbox, leaderOf } from "../../../../testing/support.js";
+import { clusterWithTopic, Inbox, leaderOf } from "../../../../testing/support.ts";
 
 for (const finder of ["leader", "group"]) {
   test(`a new ${finder} runs the jobs of a key in the order in which they became due`, async (t) => {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { murmur2 } from "../../../../../src/base/algorithms/murmur2.js";
-import { highestOf, PriorityShare } from "../../../../../src/base/queues/priority-share.js";
-import { JobWaitlists } from "../../../../../src/core/broker/queues/dispatch/job-waitlists.js";
-import * as fc from "../../../../support/fast-check.js";
+import { murmur2 } from "../../../../../src/base/algorithms/murmur2.ts";
+import { highestOf, PriorityShare } from "../../../../../src/base/queues/priority-share.ts";
+import { JobWaitlists } from "../../../../../src/core/broker/queues/dispatch/job-waitlists.ts";
+import * as fc from "../../../../support/fast-check.ts";
 
 const hashOf = (name: string): number => murmur2(Buffer.from(name));
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { JobSlots } from "../../../../../src/core/broker/queues/dispatch/job-slots.js";
-import { KeyOrder, UNKNOWN } from "../../../../../src/core/broker/queues/dispatch/key-order.js";
-import * as fc from "../../../../support/fast-check.js";
+import { JobSlots } from "../../../../../src/core/broker/queues/dispatch/job-slots.ts";
+import { KeyOrder, UNKNOWN } from "../../../../../src/core/broker/queues/dispatch/key-order.ts";
+import * as fc from "../../../../support/fast-check.ts";
 
 /** The keys 1 to 6 are their own fingerprints, and have two hashes. */
 const hashOf = (key: number): number => 1 + (key % 2);

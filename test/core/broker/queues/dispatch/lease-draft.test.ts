@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { IndexedJob } from "../../../../../src/core/broker/formats/job-index.js";
-import { LeaseDraft } from "../../../../../src/core/broker/queues/dispatch/lease-draft.js";
-import type { JobBatch } from "../../../../../src/core/broker/queues/leader/job-batch.js";
+import type { IndexedJob } from "../../../../../src/core/broker/formats/job-index.ts";
+import { LeaseDraft } from "../../../../../src/core/broker/queues/dispatch/lease-draft.ts";
+import type { JobBatch } from "../../../../../src/core/broker/queues/leader/job-batch.ts";
 
 /** Each letter is a record. The record `c` has a job id. */
 const batchOf = (from: number, letters: string, isContiguous = true): JobBatch => ({

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { JobWaitlists } from "../../../../../src/core/broker/queues/dispatch/job-waitlists.js";
-import { upcomingJobs } from "../../../../../src/core/broker/queues/dispatch/upcoming-jobs.js";
-import type { JobBatch } from "../../../../../src/core/broker/queues/leader/job-batch.js";
-import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.js";
+import { JobWaitlists } from "../../../../../src/core/broker/queues/dispatch/job-waitlists.ts";
+import { upcomingJobs } from "../../../../../src/core/broker/queues/dispatch/upcoming-jobs.ts";
+import type { JobBatch } from "../../../../../src/core/broker/queues/leader/job-batch.ts";
+import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.ts";
 
 test("jobs of an ordered group are expected by their place in their key, including its jobs in earlier batches", () => {
   const keys = [100, 100, 100, 200, 100, 200, 200, 300];

@@ -4,11 +4,11 @@ import {
   type CopiedFlowJob,
   encodeFlowJobs,
   importFlowJobs,
-} from "../../../../../src/core/broker/queues/flows/flow-copy.js";
-import { BLOCKED_MS } from "../../../../../src/core/broker/queues/flows/flow-job.js";
-import { FlowState } from "../../../../../src/core/broker/queues/flows/flow-state.js";
-import { Marks } from "../../../../../src/core/broker/queues/state/marks.js";
-import { END, FLOW_JOB } from "../../../../support/job-details.js";
+} from "../../../../../src/core/broker/queues/flows/flow-copy.ts";
+import { BLOCKED_MS } from "../../../../../src/core/broker/queues/flows/flow-job.ts";
+import { FlowState } from "../../../../../src/core/broker/queues/flows/flow-state.ts";
+import { Marks } from "../../../../../src/core/broker/queues/state/marks.ts";
+import { END, FLOW_JOB } from "../../../../support/job-details.ts";
 
 const stepOf = (job: CopiedFlowJob, nowMs = 1) =>
   ({ kind: "import-flows", nowMs, groups: [["run", 7]], rows: encodeFlowJobs([job]).toString("base64") }) as const;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkFlowLink, type FlowLink, flowLimits, ON_FAILURE } from "../../../../../src/base/queues/flow-link.js";
-import { BLOCKED_MS, type JobEnd, MISSING } from "../../../../../src/core/broker/queues/flows/flow-job.js";
-import { FlowState } from "../../../../../src/core/broker/queues/flows/flow-state.js";
-import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
-import { lowerFlowLimits } from "../../../../support/lower-flow-limits.js";
-import { Partition } from "../state/partition.js";
+import { checkFlowLink, type FlowLink, flowLimits, ON_FAILURE } from "../../../../../src/base/queues/flow-link.ts";
+import { BLOCKED_MS, type JobEnd, MISSING } from "../../../../../src/core/broker/queues/flows/flow-job.ts";
+import { FlowState } from "../../../../../src/core/broker/queues/flows/flow-state.ts";
+import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.ts";
+import { lowerFlowLimits } from "../../../../support/lower-flow-limits.ts";
+import { Partition } from "../state/partition.ts";
 
 const relative = (node: number, onFailure = 0) => ({ topic: "jobs", partition: 0, node, onFailure });
 const PARENT: FlowLink = {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterWithTopic } from "../../../../testing/support.js";
+import { clusterWithTopic } from "../../../../testing/support.ts";
 
 test("deleting a group fails the parents of its jobs and frees its flows, and later flows wait for a new group", async (t) => {
   const { cluster, quire, topic } = await clusterWithTopic(t, { brokers: 1 });

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { features } from "../../../../../src/base/feature-level.js";
-import { EntryKind } from "../../../../../src/base/records/entry-kind.js";
-import { plainHeader } from "../../../../../src/base/records/record-batch.js";
-import { recordCodec } from "../../../../../src/node/record-codec.js";
-import { FakeClock, settle } from "../../../../support/fake-clock.js";
-import { clusterWithTopic, Inbox } from "../../../../testing/support.js";
-import { fixture } from "../../fixture.js";
-import { withGroup } from "../with-group.js";
+import { features } from "../../../../../src/base/feature-level.ts";
+import { EntryKind } from "../../../../../src/base/records/entry-kind.ts";
+import { plainHeader } from "../../../../../src/base/records/record-batch.ts";
+import { recordCodec } from "../../../../../src/node/record-codec.ts";
+import { FakeClock, settle } from "../../../../support/fake-clock.ts";
+import { clusterWithTopic, Inbox } from "../../../../testing/support.ts";
+import { fixture } from "../../fixture.ts";
+import { withGroup } from "../with-group.ts";
 
 const DAY_MS = 86_400_000;
 

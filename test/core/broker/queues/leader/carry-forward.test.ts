@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../../src/base/errors.js";
-import { carryForward } from "../../../../../src/core/broker/queues/leader/carry-forward.js";
-import { AppendedBatch, type JobBatch, laidOut } from "../../../../../src/core/broker/queues/leader/job-batch.js";
-import type { SegmentInfo } from "../../../../../src/core/storage/log.js";
-import { recordCodec } from "../../../../../src/node/record-codec.js";
-import { batchOf } from "../../../../support/batches.js";
-import { frame } from "../../../../support/frames.js";
-import { Partition } from "../state/partition.js";
-import { leaderOf, NOW_MS } from "./led-partition.js";
+import { QuireError } from "../../../../../src/base/errors.ts";
+import { carryForward } from "../../../../../src/core/broker/queues/leader/carry-forward.ts";
+import { AppendedBatch, type JobBatch, laidOut } from "../../../../../src/core/broker/queues/leader/job-batch.ts";
+import type { SegmentInfo } from "../../../../../src/core/storage/log.ts";
+import { recordCodec } from "../../../../../src/node/record-codec.ts";
+import { batchOf } from "../../../../support/batches.ts";
+import { frame } from "../../../../support/frames.ts";
+import { Partition } from "../state/partition.ts";
+import { leaderOf, NOW_MS } from "./led-partition.ts";
 
 const batchAt = (offset: number): JobBatch =>
   new AppendedBatch(frame({ index: 1, baseOffset: offset }), laidOut(batchOf(["x"]).body, 1, recordCodec));

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decodeJobIndex, encodeJobIndex } from "../../../../../src/core/broker/formats/job-index.js";
-import { AppendedBatch, CompressedBatch, laidOut } from "../../../../../src/core/broker/queues/leader/job-batch.js";
-import { tenantInOptions } from "../../../../../src/core/broker/queues/tenants/tenant-id.js";
-import { recordCodec } from "../../../../../src/node/record-codec.js";
-import { batchOf } from "../../../../support/batches.js";
-import { frame } from "../../../../support/frames.js";
-import { PLAIN } from "../state/partition.js";
+import { decodeJobIndex, encodeJobIndex } from "../../../../../src/core/broker/formats/job-index.ts";
+import { AppendedBatch, CompressedBatch, laidOut } from "../../../../../src/core/broker/queues/leader/job-batch.ts";
+import { tenantInOptions } from "../../../../../src/core/broker/queues/tenants/tenant-id.ts";
+import { recordCodec } from "../../../../../src/node/record-codec.ts";
+import { batchOf } from "../../../../support/batches.ts";
+import { frame } from "../../../../support/frames.ts";
+import { PLAIN } from "../state/partition.ts";
 
 test("a batch keeps no object for a job whose only option is its tenant, and still knows that job", () => {
   const options = [{ tenantCheck: 2 ** 20 - 1 }, {}, { priority: 1 }, { key: 5 }, { demotion: 1 }, { jobId: "a" }];

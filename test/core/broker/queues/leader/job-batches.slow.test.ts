@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { type TestContext, test } from "node:test";
-import { KIB, MIB } from "../../../../../src/base/limits.js";
-import { ChunkCache } from "../../../../../src/core/broker/compaction/chunk-cache.js";
-import { BatchCache } from "../../../../../src/core/broker/queues/leader/batch-cache.js";
-import { JobBatches } from "../../../../../src/core/broker/queues/leader/job-batches.js";
-import type { QueueServices } from "../../../../../src/core/broker/queues/queue-services.js";
-import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
-import { compactedOffset } from "../../../../../src/core/broker/readable-range.js";
-import { recordCodec } from "../../../../../src/node/record-codec.js";
-import { countDiskReads } from "../../../../support/count-disk-reads.js";
-import { CompactedCluster, keyedBatch } from "../../compaction/compacted-cluster.js";
+import { KIB, MIB } from "../../../../../src/base/limits.ts";
+import { ChunkCache } from "../../../../../src/core/broker/compaction/chunk-cache.ts";
+import { BatchCache } from "../../../../../src/core/broker/queues/leader/batch-cache.ts";
+import { JobBatches } from "../../../../../src/core/broker/queues/leader/job-batches.ts";
+import type { QueueServices } from "../../../../../src/core/broker/queues/queue-services.ts";
+import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.ts";
+import { compactedOffset } from "../../../../../src/core/broker/readable-range.ts";
+import { recordCodec } from "../../../../../src/node/record-codec.ts";
+import { countDiskReads } from "../../../../support/count-disk-reads.ts";
+import { CompactedCluster, keyedBatch } from "../../compaction/compacted-cluster.ts";
 
 const BATCHES = 200;
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../../src/base/errors.js";
-import { features } from "../../../../../src/base/feature-level.js";
-import { IdMode, NO_JOB_OPTIONS } from "../../../../../src/base/queues/job-options.js";
-import { batchOf } from "../../../../support/batches.js";
-import { AT, fixture } from "../../fixture.js";
+import { QuireError } from "../../../../../src/base/errors.ts";
+import { features } from "../../../../../src/base/feature-level.ts";
+import { IdMode, NO_JOB_OPTIONS } from "../../../../../src/base/queues/job-options.ts";
+import { batchOf } from "../../../../support/batches.ts";
+import { AT, fixture } from "../../fixture.ts";
 
 test("a leader that is behind with the cluster metadata refuses the retry of a batch with jobs, and keeps no memory for it", () => {
   const { dataPlane, view, replica } = fixture();

@@ -1,11 +1,11 @@
-import type { JobBatch } from "../../../../../src/core/broker/queues/leader/job-batch.js";
-import type { LedQueuePartition } from "../../../../../src/core/broker/queues/leader/led-partition.js";
-import type { StepOutcome } from "../../../../../src/core/broker/queues/leader/queue-writer.js";
-import { decodeCarriedRange } from "../../../../../src/core/broker/queues/state/carried-entry.js";
-import type { QueueStep } from "../../../../../src/core/broker/queues/state/queue-steps.js";
-import type { Proposal } from "../../../../../src/core/replica/replica-ports.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
-import type { Partition } from "../state/partition.js";
+import type { JobBatch } from "../../../../../src/core/broker/queues/leader/job-batch.ts";
+import type { LedQueuePartition } from "../../../../../src/core/broker/queues/leader/led-partition.ts";
+import type { StepOutcome } from "../../../../../src/core/broker/queues/leader/queue-writer.ts";
+import { decodeCarriedRange } from "../../../../../src/core/broker/queues/state/carried-entry.ts";
+import type { QueueStep } from "../../../../../src/core/broker/queues/state/queue-steps.ts";
+import type { Proposal } from "../../../../../src/core/replica/replica-ports.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
+import type { Partition } from "../state/partition.ts";
 
 export const NOW_MS = 1_000_000;
 

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../../../src/base/feature-level.js";
-import { nodeId, replicaId } from "../../../../../src/base/ids.js";
-import type { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
-import { systemRandom } from "../../../../../src/base/system-ports.js";
-import { takeJobs } from "../../../../../src/core/broker/queues/take-jobs.js";
-import { Queues } from "../../../../../src/core/cluster/metadata/queues.js";
-import type { PartitionInfo } from "../../../../../src/core/cluster/view.js";
-import { settle } from "../../../../support/fake-clock.js";
-import { FakeReplica } from "../../../../support/fake-replica.js";
-import { immediateLane, stalledWhile } from "../../../../support/immediate-lane.js";
-import { AT, fixture } from "../../fixture.js";
-import { withGroup } from "../with-group.js";
+import { features } from "../../../../../src/base/feature-level.ts";
+import { nodeId, replicaId } from "../../../../../src/base/ids.ts";
+import type { Scheduler } from "../../../../../src/base/scheduler/scheduler.ts";
+import { systemRandom } from "../../../../../src/base/system-ports.ts";
+import { takeJobs } from "../../../../../src/core/broker/queues/take-jobs.ts";
+import { Queues } from "../../../../../src/core/cluster/metadata/queues.ts";
+import type { PartitionInfo } from "../../../../../src/core/cluster/view.ts";
+import { settle } from "../../../../support/fake-clock.ts";
+import { FakeReplica } from "../../../../support/fake-replica.ts";
+import { immediateLane, stalledWhile } from "../../../../support/immediate-lane.ts";
+import { AT, fixture } from "../../fixture.ts";
+import { withGroup } from "../with-group.ts";
 
 test("the partition of a deleted topic does not take the group of a new topic with the same name", async () => {
   let queues = withGroup(1);

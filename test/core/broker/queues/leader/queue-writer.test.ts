@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QueueWriter } from "../../../../../src/core/broker/queues/leader/queue-writer.js";
-import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
-import type { Replica } from "../../../../../src/core/replica/replica-ports.js";
-import { FakeClock, settle } from "../../../../support/fake-clock.js";
-import { leadershipOf } from "../../../../support/fake-leadership.js";
+import { QueueWriter } from "../../../../../src/core/broker/queues/leader/queue-writer.ts";
+import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.ts";
+import type { Replica } from "../../../../../src/core/replica/replica-ports.ts";
+import { FakeClock, settle } from "../../../../support/fake-clock.ts";
+import { leadershipOf } from "../../../../support/fake-leadership.ts";
 
 /**
  * Returns the time for which the settlement of this many jobs waits in a partition that gets a batch every `periodMs`.

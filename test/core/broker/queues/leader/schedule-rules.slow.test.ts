@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nextOccurrence } from "../../../../../src/base/queues/recurrence.js";
-import type { Topic } from "../../../../../src/client/index.js";
+import { nextOccurrence } from "../../../../../src/base/queues/recurrence.ts";
+import type { Topic } from "../../../../../src/client/index.ts";
 import {
   newestOccurrences,
   OccurrenceBacklog,
-} from "../../../../../src/core/broker/queues/leader/missed-occurrences.js";
-import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
-import { clusterWithTopic } from "../../../../testing/support.js";
+} from "../../../../../src/core/broker/queues/leader/missed-occurrences.ts";
+import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.ts";
+import { clusterWithTopic } from "../../../../testing/support.ts";
 
 const now = Date.parse("2027-03-01T00:30Z");
 const cron = "0 * * * *";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { clusterWithTopic, leaderOf } from "../../../../testing/support.js";
+import { clusterWithTopic, leaderOf } from "../../../../testing/support.ts";
 
 test("occurrences that were skipped after an outage stay skipped under a new value and a new leader", async (t) => {
   const { cluster, topic } = await clusterWithTopic(t, { now: Date.parse("2027-03-01T00:00Z") });

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { queueLimits } from "../../../../../src/base/limits.js";
-import { Sweeper } from "../../../../../src/core/broker/queues/leader/sweeper.js";
-import type { FakeClock } from "../../../../support/fake-clock.js";
-import { Partition } from "../state/partition.js";
-import { leaderOf, NOW_MS } from "./led-partition.js";
+import { queueLimits } from "../../../../../src/base/limits.ts";
+import { Sweeper } from "../../../../../src/core/broker/queues/leader/sweeper.ts";
+import type { FakeClock } from "../../../../support/fake-clock.ts";
+import { Partition } from "../state/partition.ts";
+import { leaderOf, NOW_MS } from "./led-partition.ts";
 
 test("job ids are swept although marked jobs are finished in every second", () => {
   const partition = new Partition();

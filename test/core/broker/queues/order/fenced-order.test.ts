@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import type { Dispatcher } from "../../../../../src/core/broker/queues/dispatch/dispatcher.js";
-import { EMPTY } from "../../../../../src/core/broker/queues/dispatch/job-slots.js";
-import { JobWaitlists } from "../../../../../src/core/broker/queues/dispatch/job-waitlists.js";
-import type { QueuePartition } from "../../../../../src/core/broker/queues/leader/queue-partition.js";
-import { FencedOrder } from "../../../../../src/core/broker/queues/order/fenced-order.js";
-import { answerRelative } from "../../../../../src/core/broker/queues/relative-requests.js";
-import type { RelativeRequest } from "../../../../../src/core/broker/queues/relatives-port.js";
-import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.js";
-import { Marks } from "../../../../../src/core/broker/queues/state/marks.js";
-import { applyOrderStep, type OrderStep } from "../../../../../src/core/broker/queues/state/order-steps.js";
-import { UNTRIED } from "../../../../../src/core/broker/queues/state/tried-jobs.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
+import type { Dispatcher } from "../../../../../src/core/broker/queues/dispatch/dispatcher.ts";
+import { EMPTY } from "../../../../../src/core/broker/queues/dispatch/job-slots.ts";
+import { JobWaitlists } from "../../../../../src/core/broker/queues/dispatch/job-waitlists.ts";
+import type { QueuePartition } from "../../../../../src/core/broker/queues/leader/queue-partition.ts";
+import { FencedOrder } from "../../../../../src/core/broker/queues/order/fenced-order.ts";
+import { answerRelative } from "../../../../../src/core/broker/queues/relative-requests.ts";
+import type { RelativeRequest } from "../../../../../src/core/broker/queues/relatives-port.ts";
+import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.ts";
+import { Marks } from "../../../../../src/core/broker/queues/state/marks.ts";
+import { applyOrderStep, type OrderStep } from "../../../../../src/core/broker/queues/state/order-steps.ts";
+import { UNTRIED } from "../../../../../src/core/broker/queues/state/tried-jobs.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
 
 /** Odd hashes have moved from partition 0 to partition 1. */
 const [KEY, OTHER] = [1, 3];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Partition } from "./partition.js";
+import { Partition } from "./partition.ts";
 
 const ABANDON = { kind: "abandon", group: 1, from: 0, to: 6, dueByMs: 5_000 } as const;
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { IdEffects } from "../../../../../src/core/broker/queues/state/id-effects.js";
+import { IdEffects } from "../../../../../src/core/broker/queues/state/id-effects.ts";
 
 test("a snapshot keeps the replacements that are owed to ancestors, and those of open transactions", () => {
   const effects = new IdEffects();

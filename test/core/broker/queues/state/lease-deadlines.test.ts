@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Partition } from "./partition.js";
+import { Partition } from "./partition.ts";
 
 const LEASE = { group: 1, lease: 7 } as const;
 const GRANTED = { untilMs: 6_000, forMs: 5_000, attempt: { id: "a", call: "b", sentAt: "20270131T235900" } };

@@ -1,16 +1,16 @@
-import { logIndex, offset, term } from "../../../../../src/base/ids.js";
-import { EntryKind, type EntryKindCode } from "../../../../../src/base/records/entry-kind.js";
-import type { Frame } from "../../../../../src/base/records/frame.js";
-import { plainHeader } from "../../../../../src/base/records/record-batch.js";
-import { encodeJobIndex, type IndexedJob } from "../../../../../src/core/broker/formats/job-index.js";
-import { encodeTrimEntry } from "../../../../../src/core/broker/formats/trim-entry.js";
-import { PartitionState } from "../../../../../src/core/broker/partition/partition-state.js";
-import { encodeCarried } from "../../../../../src/core/broker/queues/state/carried-entry.js";
-import type { GroupState } from "../../../../../src/core/broker/queues/state/group-state.js";
-import type { StepResult } from "../../../../../src/core/broker/queues/state/group-steps.js";
-import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
-import { encodeSteps, type QueueStep } from "../../../../../src/core/broker/queues/state/queue-steps.js";
-import { installedModules } from "../../../../../src/installed/state.js";
+import { logIndex, offset, term } from "../../../../../src/base/ids.ts";
+import { EntryKind, type EntryKindCode } from "../../../../../src/base/records/entry-kind.ts";
+import type { Frame } from "../../../../../src/base/records/frame.ts";
+import { plainHeader } from "../../../../../src/base/records/record-batch.ts";
+import { encodeJobIndex, type IndexedJob } from "../../../../../src/core/broker/formats/job-index.ts";
+import { encodeTrimEntry } from "../../../../../src/core/broker/formats/trim-entry.ts";
+import { PartitionState } from "../../../../../src/core/broker/partition/partition-state.ts";
+import { encodeCarried } from "../../../../../src/core/broker/queues/state/carried-entry.ts";
+import type { GroupState } from "../../../../../src/core/broker/queues/state/group-state.ts";
+import type { StepResult } from "../../../../../src/core/broker/queues/state/group-steps.ts";
+import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.ts";
+import { encodeSteps, type QueueStep } from "../../../../../src/core/broker/queues/state/queue-steps.ts";
+import { installedModules } from "../../../../../src/installed/state.ts";
 
 export const PLAIN: IndexedJob = {
   position: 0,

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { leaseId } from "../../../../../src/core/broker/queues/state/lease-id.js";
-import type { Mark } from "../../../../../src/core/broker/queues/state/marks.js";
-import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
-import type { QueueStep, SettleStep } from "../../../../../src/core/broker/queues/state/queue-steps.js";
-import * as fc from "../../../../support/fast-check.js";
-import { Partition } from "./partition.js";
+import { leaseId } from "../../../../../src/core/broker/queues/state/lease-id.ts";
+import type { Mark } from "../../../../../src/core/broker/queues/state/marks.ts";
+import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.ts";
+import type { QueueStep, SettleStep } from "../../../../../src/core/broker/queues/state/queue-steps.ts";
+import * as fc from "../../../../support/fast-check.ts";
+import { Partition } from "./partition.ts";
 
 const begin = (group = 1): QueueStep => ({ kind: "begin", group, isOrdered: false, from: "earliest" });
 const grant = (lease: number, offsets: number[]): QueueStep => ({

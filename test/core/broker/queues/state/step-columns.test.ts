@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB, MIB } from "../../../../../src/base/limits.js";
-import { resultBytesOf } from "../../../../../src/base/queues/job-results.js";
-import { PackedResults } from "../../../../../src/base/queues/packed-results.js";
-import { EntryKind } from "../../../../../src/base/records/entry-kind.js";
-import { FinishedPage } from "../../../../../src/core/broker/queues/results/finished-page.js";
-import { decodeSteps, encodeSteps, type QueueStep } from "../../../../../src/core/broker/queues/state/queue-steps.js";
-import { Partition } from "./partition.js";
+import { KIB, MIB } from "../../../../../src/base/limits.ts";
+import { resultBytesOf } from "../../../../../src/base/queues/job-results.ts";
+import { PackedResults } from "../../../../../src/base/queues/packed-results.ts";
+import { EntryKind } from "../../../../../src/base/records/entry-kind.ts";
+import { FinishedPage } from "../../../../../src/core/broker/queues/results/finished-page.ts";
+import { decodeSteps, encodeSteps, type QueueStep } from "../../../../../src/core/broker/queues/state/queue-steps.ts";
+import { Partition } from "./partition.ts";
 
 const VALUES = [Buffer.from("first"), Buffer.alloc(0), Buffer.alloc(40 * KIB, "\0é"), Buffer.of(0)];
 const ENCODED = VALUES.map((value) => value.toString("base64") || null);

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { TenantLimits } from "../../../../../src/base/queues/tenant-limits.js";
+import type { TenantLimits } from "../../../../../src/base/queues/tenant-limits.ts";
 import {
   packRows,
   readRows,
   type TenantReport,
-} from "../../../../../src/core/broker/queues/tenants/permit-messages.js";
-import { TenantAllocator } from "../../../../../src/core/broker/queues/tenants/tenant-allocator.js";
-import { mayReportStartsLate } from "../../../../../src/core/broker/queues/tenants/tenant-rates.js";
+} from "../../../../../src/core/broker/queues/tenants/permit-messages.ts";
+import { TenantAllocator } from "../../../../../src/core/broker/queues/tenants/tenant-allocator.ts";
+import { mayReportStartsLate } from "../../../../../src/core/broker/queues/tenants/tenant-rates.ts";
 
 const TENANT = 7;
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { murmur2 } from "../../../../../src/base/algorithms/murmur2.js";
-import { queueLimits } from "../../../../../src/base/limits.js";
-import { Calls } from "../../../../../src/client/connection/calls.js";
-import { startTestCluster } from "../../../../../src/testing/start-test-cluster.js";
-import { OUTCOMES } from "../../../../../src/wire/messages/queue-messages.js";
-import { queueService } from "../../../../../src/wire/services.js";
+import { murmur2 } from "../../../../../src/base/algorithms/murmur2.ts";
+import { queueLimits } from "../../../../../src/base/limits.ts";
+import { Calls } from "../../../../../src/client/connection/calls.ts";
+import { startTestCluster } from "../../../../../src/testing/start-test-cluster.ts";
+import { OUTCOMES } from "../../../../../src/wire/messages/queue-messages.ts";
+import { queueService } from "../../../../../src/wire/services.ts";
 
 const HOUR_MS = 3_600_000;
 const tenantLimits = { rate: 1, ratePeriodMs: HOUR_MS };

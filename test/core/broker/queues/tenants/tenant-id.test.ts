@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { tenantOfKey, tenantOfName } from "../../../../../src/core/broker/queues/tenants/tenant-id.js";
-import { recordCodec } from "../../../../../src/node/record-codec.js";
+import { tenantOfKey, tenantOfName } from "../../../../../src/core/broker/queues/tenants/tenant-id.ts";
+import { recordCodec } from "../../../../../src/node/record-codec.ts";
 
 test("a name is the same tenant as a key with its bytes, whatever name came before", () => {
   for (const name of ["x".repeat(128), "é".repeat(64), "tenant-1", "aé", "a\ud800", "a"]) {

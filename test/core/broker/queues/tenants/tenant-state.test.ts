@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ByteReader, ByteWriter } from "../../../../../src/core/broker/formats/bytes.js";
-import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.js";
-import { GroupSteps } from "../../../../../src/core/broker/queues/state/group-steps.js";
-import type { GroupStep } from "../../../../../src/core/broker/queues/state/queue-steps.js";
+import { ByteReader, ByteWriter } from "../../../../../src/core/broker/formats/bytes.ts";
+import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.ts";
+import { GroupSteps } from "../../../../../src/core/broker/queues/state/group-steps.ts";
+import type { GroupStep } from "../../../../../src/core/broker/queues/state/queue-steps.ts";
 
 const apply = (group: GroupState, step: GroupStep): unknown =>
   new GroupSteps(group, { term: 1, timeMs: 0, nextOffset: 999, observer: undefined }).apply(step);

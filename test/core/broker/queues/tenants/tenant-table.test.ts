@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TenantTable } from "../../../../../src/core/broker/queues/tenants/tenant-table.js";
+import { TenantTable } from "../../../../../src/core/broker/queues/tenants/tenant-table.ts";
 
 test("a table that fills and empties keeps its memory, until it is little used between two calls to shrink", () => {
   const capacities: number[] = [];

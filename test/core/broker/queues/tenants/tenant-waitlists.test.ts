@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EMPTY } from "../../../../../src/core/broker/queues/dispatch/job-slots.js";
-import { Count, TenantLedger } from "../../../../../src/core/broker/queues/tenants/tenant-ledger.js";
-import { TenantWaitlists } from "../../../../../src/core/broker/queues/tenants/tenant-waitlists.js";
+import { EMPTY } from "../../../../../src/core/broker/queues/dispatch/job-slots.ts";
+import { Count, TenantLedger } from "../../../../../src/core/broker/queues/tenants/tenant-ledger.ts";
+import { TenantWaitlists } from "../../../../../src/core/broker/queues/tenants/tenant-waitlists.ts";
 
 test("the backlog of a tenant without permits leaves the look-ahead to the others, and keeps its order through a recall", () => {
   const ledger = new TenantLedger();

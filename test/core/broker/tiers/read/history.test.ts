@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PartitionState } from "../../../../../src/core/broker/partition/partition-state.js";
-import { TieredHistory } from "../../../../../src/core/broker/tiers/read/history.js";
-import { TierState, tiersModule } from "../../../../../src/core/broker/tiers/state/tier-state.js";
+import { PartitionState } from "../../../../../src/core/broker/partition/partition-state.ts";
+import { TieredHistory } from "../../../../../src/core/broker/tiers/read/history.ts";
+import { TierState, tiersModule } from "../../../../../src/core/broker/tiers/state/tier-state.ts";
 
 test("local entries with forgotten aborts count as dropped with their objects, so that no reader meets a hole", () => {
   const machine = new PartitionState([tiersModule]);

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crc32 } from "../../../../../src/base/algorithms/crc32.js";
-import { KIB, MIB } from "../../../../../src/base/limits.js";
-import { EntryKind } from "../../../../../src/base/records/entry-kind.js";
-import type { Frame } from "../../../../../src/base/records/frame.js";
-import { PartitionState } from "../../../../../src/core/broker/partition/partition-state.js";
-import { LogObjectWriter } from "../../../../../src/core/broker/tiers/objects/log-object.js";
-import { BlockCache } from "../../../../../src/core/broker/tiers/read/block-cache.js";
-import { TieredHistory } from "../../../../../src/core/broker/tiers/read/history.js";
-import { ObjectReader } from "../../../../../src/core/broker/tiers/read/object-reader.js";
-import { TierState, tiersModule } from "../../../../../src/core/broker/tiers/state/tier-state.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
+import { crc32 } from "../../../../../src/base/algorithms/crc32.ts";
+import { KIB, MIB } from "../../../../../src/base/limits.ts";
+import { EntryKind } from "../../../../../src/base/records/entry-kind.ts";
+import type { Frame } from "../../../../../src/base/records/frame.ts";
+import { PartitionState } from "../../../../../src/core/broker/partition/partition-state.ts";
+import { LogObjectWriter } from "../../../../../src/core/broker/tiers/objects/log-object.ts";
+import { BlockCache } from "../../../../../src/core/broker/tiers/read/block-cache.ts";
+import { TieredHistory } from "../../../../../src/core/broker/tiers/read/history.ts";
+import { ObjectReader } from "../../../../../src/core/broker/tiers/read/object-reader.ts";
+import { TierState, tiersModule } from "../../../../../src/core/broker/tiers/state/tier-state.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
 
 const BODY_BYTES = 300 * KIB;
 

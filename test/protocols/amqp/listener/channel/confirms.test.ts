@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Confirms } from "../../../../../src/protocols/amqp/listener/channel/confirms.js";
-import type { Method } from "../../../../../src/protocols/amqp/listener/codec/methods.js";
-import * as fc from "../../../../support/fast-check.js";
+import { Confirms } from "../../../../../src/protocols/amqp/listener/channel/confirms.ts";
+import type { Method } from "../../../../../src/protocols/amqp/listener/codec/methods.ts";
+import * as fc from "../../../../support/fast-check.ts";
 
 type Confirm = Method<"basic.ack" | "basic.nack">;
 

@@ -1,30 +1,30 @@
-import type { QuireError } from "../../../../../src/base/errors.js";
-import { noOpMetrics } from "../../../../../src/base/ports.js";
+import type { QuireError } from "../../../../../src/base/errors.ts";
+import { noOpMetrics } from "../../../../../src/base/ports.ts";
 import type {
   Barrier,
   ChannelPort,
   ConsumingMethod,
-} from "../../../../../src/protocols/amqp/listener/channel/channel-port.js";
-import { Consuming } from "../../../../../src/protocols/amqp/listener/channel/consuming.js";
-import type { ContentMethod, Method } from "../../../../../src/protocols/amqp/listener/codec/methods.js";
-import { replyOf } from "../../../../../src/protocols/amqp/listener/reply-codes.js";
-import { expectsLivePrefetch } from "../../../../../src/protocols/amqp/listener/server-properties.js";
-import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
-import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
-import type { QueueRules } from "../../../../../src/protocols/amqp/model/topology.js";
+} from "../../../../../src/protocols/amqp/listener/channel/channel-port.ts";
+import { Consuming } from "../../../../../src/protocols/amqp/listener/channel/consuming.ts";
+import type { ContentMethod, Method } from "../../../../../src/protocols/amqp/listener/codec/methods.ts";
+import { replyOf } from "../../../../../src/protocols/amqp/listener/reply-codes.ts";
+import { expectsLivePrefetch } from "../../../../../src/protocols/amqp/listener/server-properties.ts";
+import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.ts";
+import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.ts";
+import type { QueueRules } from "../../../../../src/protocols/amqp/model/topology.ts";
 import type {
   Delivery,
   DeliverySource,
   Getter,
   QueueConsumer,
   Subscription,
-} from "../../../../../src/protocols/amqp/service/amqp-queue.js";
-import { IgnoredSettings } from "../../../../../src/protocols/amqp/service/ignored-settings.js";
-import { ListedConsumers } from "../../../../../src/protocols/amqp/service/listed-consumers.js";
-import { ownSessionCall } from "../../../../../src/server/routing/streams/own-session-call.js";
-import { FakeClock, settle } from "../../../../support/fake-clock.js";
-import { immediateLane } from "../../../../support/immediate-lane.js";
-import { recordingLogger } from "../../../../support/recording-logger.js";
+} from "../../../../../src/protocols/amqp/service/amqp-queue.ts";
+import { IgnoredSettings } from "../../../../../src/protocols/amqp/service/ignored-settings.ts";
+import { ListedConsumers } from "../../../../../src/protocols/amqp/service/listed-consumers.ts";
+import { ownSessionCall } from "../../../../../src/server/routing/streams/own-session-call.ts";
+import { FakeClock, settle } from "../../../../support/fake-clock.ts";
+import { immediateLane } from "../../../../support/immediate-lane.ts";
+import { recordingLogger } from "../../../../support/recording-logger.ts";
 
 export const messageOf = (body: string, properties = {}): AmqpMessage => ({
   exchange: "",

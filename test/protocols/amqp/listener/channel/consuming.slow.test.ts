@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Channel, ConsumeMessage, Options } from "amqplib";
-import { until } from "../../../../support/until.js";
-import { sharedCluster, uniqueName } from "../../support/amqp-cluster.js";
+import { until } from "../../../../support/until.ts";
+import { sharedCluster, uniqueName } from "../../support/amqp-cluster.ts";
 
 const cluster = sharedCluster();
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../../src/base/errors.js";
-import type { ConsumingMethod } from "../../../../../src/protocols/amqp/listener/channel/channel-port.js";
-import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
-import { amqpQueueNotFound } from "../../../../../src/protocols/amqp/model/amqp-refusals.js";
-import { longField, textField } from "../../../../../src/protocols/amqp/model/field-table.js";
-import { REPLY_TO } from "../../../../../src/protocols/amqp/service/temporary/temporary-port.js";
-import { ack, cancel, consume, get, messageOf, nack, openChannel, qos } from "./consuming-fixture.js";
+import { QuireError } from "../../../../../src/base/errors.ts";
+import type { ConsumingMethod } from "../../../../../src/protocols/amqp/listener/channel/channel-port.ts";
+import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.ts";
+import { amqpQueueNotFound } from "../../../../../src/protocols/amqp/model/amqp-refusals.ts";
+import { longField, textField } from "../../../../../src/protocols/amqp/model/field-table.ts";
+import { REPLY_TO } from "../../../../../src/protocols/amqp/service/temporary/temporary-port.ts";
+import { ack, cancel, consume, get, messageOf, nack, openChannel, qos } from "./consuming-fixture.ts";
 
 test("a prefetch limit applies to each later consumer, and neither to gets nor to consumers without acknowledgements", async () => {
   const { a, b, c, run } = openChannel();

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfirmChannel } from "amqplib";
-import { stateKinds } from "../../../../../src/installed/state-kinds.js";
-import { createBackup } from "../../../../../src/tools/backup/create-backup.js";
-import { Destination } from "../../../../../src/tools/backup/destination.js";
-import { planRestore } from "../../../../../src/tools/backup/restore-plan.js";
-import { pointAt } from "../../../../../src/tools/backup/restore-point.js";
-import { runRestore } from "../../../../../src/tools/backup/run-restore.js";
-import { MemoryStore } from "../../../../core/object-store/memory-store.js";
-import { sharedCluster, uniqueName } from "../../support/amqp-cluster.js";
+import { stateKinds } from "../../../../../src/installed/state-kinds.ts";
+import { createBackup } from "../../../../../src/tools/backup/create-backup.ts";
+import { Destination } from "../../../../../src/tools/backup/destination.ts";
+import { planRestore } from "../../../../../src/tools/backup/restore-plan.ts";
+import { pointAt } from "../../../../../src/tools/backup/restore-point.ts";
+import { runRestore } from "../../../../../src/tools/backup/run-restore.ts";
+import { MemoryStore } from "../../../../core/object-store/memory-store.ts";
+import { sharedCluster, uniqueName } from "../../support/amqp-cluster.ts";
 
 const cluster = sharedCluster();
 const BODY = Buffer.from("a");

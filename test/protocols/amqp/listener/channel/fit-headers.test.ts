@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fitHeaders } from "../../../../../src/protocols/amqp/listener/channel/consuming/fit-headers.js";
-import { type Field, longField, textField } from "../../../../../src/protocols/amqp/model/field-table.js";
-import { headerFrameBytes } from "../../../../../src/protocols/amqp/model/message-bytes.js";
+import { fitHeaders } from "../../../../../src/protocols/amqp/listener/channel/consuming/fit-headers.ts";
+import { type Field, longField, textField } from "../../../../../src/protocols/amqp/model/field-table.ts";
+import { headerFrameBytes } from "../../../../../src/protocols/amqp/model/message-bytes.ts";
 
 test("only the largest headers are left out, and the rest fits the frame in its order", () => {
   const headers = [3_000, 5_000, 10].map((size): Field => [`h${size}`, textField("x".repeat(size))]);

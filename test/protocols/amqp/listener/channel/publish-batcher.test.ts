@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../../src/base/errors.js";
-import { PublishBatcher } from "../../../../../src/protocols/amqp/listener/channel/publish-batcher.js";
-import type { Content } from "../../../../../src/protocols/amqp/listener/codec/methods.js";
-import { UnconfirmedMemory } from "../../../../../src/protocols/amqp/listener/connection/unconfirmed-memory.js";
-import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
-import type { FieldTable } from "../../../../../src/protocols/amqp/model/field-table.js";
-import type { AmqpQueue, Published, Refusals } from "../../../../../src/protocols/amqp/service/amqp-queue.js";
-import { FakeClock, settle } from "../../../../support/fake-clock.js";
-import { fakeSessionCall } from "../../../../support/fake-session-call.js";
-import { immediateLane } from "../../../../support/immediate-lane.js";
-import { at } from "../../support/specs.js";
+import { QuireError } from "../../../../../src/base/errors.ts";
+import { PublishBatcher } from "../../../../../src/protocols/amqp/listener/channel/publish-batcher.ts";
+import type { Content } from "../../../../../src/protocols/amqp/listener/codec/methods.ts";
+import { UnconfirmedMemory } from "../../../../../src/protocols/amqp/listener/connection/unconfirmed-memory.ts";
+import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.ts";
+import type { FieldTable } from "../../../../../src/protocols/amqp/model/field-table.ts";
+import type { AmqpQueue, Published, Refusals } from "../../../../../src/protocols/amqp/service/amqp-queue.ts";
+import { FakeClock, settle } from "../../../../support/fake-clock.ts";
+import { fakeSessionCall } from "../../../../support/fake-session-call.ts";
+import { immediateLane } from "../../../../support/immediate-lane.ts";
+import { at } from "../../support/specs.ts";
 
 const DISK_FULL = new QuireError("DISK_FULL", "full");
 const { call } = fakeSessionCall();

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ChannelPort } from "../../../../../src/protocols/amqp/listener/channel/channel-port.js";
-import { Transaction } from "../../../../../src/protocols/amqp/listener/channel/transaction.js";
-import type { AmqpQueue } from "../../../../../src/protocols/amqp/service/amqp-queue.js";
-import { messageTo } from "../../support/specs.js";
+import type { ChannelPort } from "../../../../../src/protocols/amqp/listener/channel/channel-port.ts";
+import { Transaction } from "../../../../../src/protocols/amqp/listener/channel/transaction.ts";
+import type { AmqpQueue } from "../../../../../src/protocols/amqp/service/amqp-queue.ts";
+import { messageTo } from "../../support/specs.ts";
 
 test("the headers in a transaction count with their memory, not with their size on the wire", () => {
   const amqp = { transactions: { reserve() {} }, topology: { isCurrent: () => true } };

@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { readBodySize, readProperties } from "../../../../../src/protocols/amqp/listener/codec/content-header.js";
-import { FrameReader } from "../../../../../src/protocols/amqp/listener/codec/frame-reader.js";
-import { FrameWriter } from "../../../../../src/protocols/amqp/listener/codec/frame-writer.js";
-import { readMethod } from "../../../../../src/protocols/amqp/listener/codec/method-codec.js";
-import { type Domain, METHODS, type MethodKind } from "../../../../../src/protocols/amqp/listener/codec/methods.js";
-import { textField } from "../../../../../src/protocols/amqp/model/field-table.js";
-import type { MessageProperties } from "../../../../../src/protocols/amqp/model/message.js";
-import { headerFrameBytes } from "../../../../../src/protocols/amqp/model/message-bytes.js";
-import * as fc from "../../../../support/fast-check.js";
-import { encoded, frameOf, methodFrame, methodOf } from "../../support/raw-client.js";
+import { readBodySize, readProperties } from "../../../../../src/protocols/amqp/listener/codec/content-header.ts";
+import { FrameReader } from "../../../../../src/protocols/amqp/listener/codec/frame-reader.ts";
+import { FrameWriter } from "../../../../../src/protocols/amqp/listener/codec/frame-writer.ts";
+import { readMethod } from "../../../../../src/protocols/amqp/listener/codec/method-codec.ts";
+import { type Domain, METHODS, type MethodKind } from "../../../../../src/protocols/amqp/listener/codec/methods.ts";
+import { textField } from "../../../../../src/protocols/amqp/model/field-table.ts";
+import type { MessageProperties } from "../../../../../src/protocols/amqp/model/message.ts";
+import { headerFrameBytes } from "../../../../../src/protocols/amqp/model/message-bytes.ts";
+import * as fc from "../../../../support/fast-check.ts";
+import { encoded, frameOf, methodFrame, methodOf } from "../../support/raw-client.ts";
 
 const require = createRequire(import.meta.url);
 /** The codec of amqplib, which is generated from RabbitMQ's specification. */

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../../src/base/errors.js";
-import { FrameType } from "../../../../../src/protocols/amqp/listener/codec/frames.js";
-import { amqpQueueNotFound } from "../../../../../src/protocols/amqp/model/amqp-refusals.js";
-import { frameOf, methodFrame, methodOf } from "../../support/raw-client.js";
-import { gate, kindsOf, ListenerScene } from "./listener-scene.js";
+import { QuireError } from "../../../../../src/base/errors.ts";
+import { FrameType } from "../../../../../src/protocols/amqp/listener/codec/frames.ts";
+import { amqpQueueNotFound } from "../../../../../src/protocols/amqp/model/amqp-refusals.ts";
+import { frameOf, methodFrame, methodOf } from "../../support/raw-client.ts";
+import { gate, kindsOf, ListenerScene } from "./listener-scene.ts";
 
 const missing = amqpQueueNotFound({ vhost: "/", name: "q" });
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB, MIB } from "../../../../../src/base/limits.js";
-import { FrameType } from "../../../../../src/protocols/amqp/listener/codec/frames.js";
-import type { FieldTable } from "../../../../../src/protocols/amqp/model/field-table.js";
-import { keepBusy } from "../../../../support/busy-broker.js";
-import { encoded, frameOf, methodOf, type RawClient } from "../../support/raw-client.js";
-import { gate, kindsOf, ListenerScene } from "./listener-scene.js";
+import { KIB, MIB } from "../../../../../src/base/limits.ts";
+import { FrameType } from "../../../../../src/protocols/amqp/listener/codec/frames.ts";
+import type { FieldTable } from "../../../../../src/protocols/amqp/model/field-table.ts";
+import { keepBusy } from "../../../../support/busy-broker.ts";
+import { encoded, frameOf, methodOf, type RawClient } from "../../support/raw-client.ts";
+import { gate, kindsOf, ListenerScene } from "./listener-scene.ts";
 
 const HEARTBEAT = frameOf(FrameType.heartbeat, 0, Buffer.alloc(0));
 

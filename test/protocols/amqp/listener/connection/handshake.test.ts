@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PROTOCOL_HEADER } from "../../../../../src/protocols/amqp/listener/codec/frames.js";
-import { fieldOf, textField } from "../../../../../src/protocols/amqp/model/field-table.js";
-import { encodeTable } from "../../../../../src/protocols/amqp/model/table-codec.js";
-import { credentialsInPassword } from "../../../../../src/server/security/logins/login-policy.js";
-import { connection, LoginFixture } from "../../../../server/security/logins/login-fixture.js";
-import { MockProvider, signingKey } from "../../../../server/security/logins/mock-provider.js";
-import { methodFrame } from "../../support/raw-client.js";
-import { kindsOf, ListenerScene, type SceneOptions } from "./listener-scene.js";
+import { PROTOCOL_HEADER } from "../../../../../src/protocols/amqp/listener/codec/frames.ts";
+import { fieldOf, textField } from "../../../../../src/protocols/amqp/model/field-table.ts";
+import { encodeTable } from "../../../../../src/protocols/amqp/model/table-codec.ts";
+import { credentialsInPassword } from "../../../../../src/server/security/logins/login-policy.ts";
+import { connection, LoginFixture } from "../../../../server/security/logins/login-fixture.ts";
+import { MockProvider, signingKey } from "../../../../server/security/logins/mock-provider.ts";
+import { methodFrame } from "../../support/raw-client.ts";
+import { kindsOf, ListenerScene, type SceneOptions } from "./listener-scene.ts";
 
 const RULE = { principal: "user:ada", deny: false, operation: "describe", resource: "vhost", name: "/" } as const;
 

@@ -1,29 +1,29 @@
 import assert from "node:assert/strict";
-import type { QuireError } from "../../../../../src/base/errors.js";
-import { KIB } from "../../../../../src/base/limits.js";
-import { NO_CHANGE } from "../../../../../src/core/cluster/metadata/metadata-section.js";
-import { AmqpListener } from "../../../../../src/protocols/amqp/listener/amqp-listener.js";
+import type { QuireError } from "../../../../../src/base/errors.ts";
+import { KIB } from "../../../../../src/base/limits.ts";
+import { NO_CHANGE } from "../../../../../src/core/cluster/metadata/metadata-section.ts";
+import { AmqpListener } from "../../../../../src/protocols/amqp/listener/amqp-listener.ts";
 import type {
   ChannelParts,
   ChannelPort,
   Handled,
-} from "../../../../../src/protocols/amqp/listener/channel/channel-port.js";
-import type { Method } from "../../../../../src/protocols/amqp/listener/codec/methods.js";
-import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
-import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.js";
-import { ListedChannels } from "../../../../../src/protocols/amqp/service/listed-channels.js";
-import type { AmqpChange, AmqpMetadataChange } from "../../../../../src/protocols/amqp/state/amqp-info.js";
-import type { ClientGuards } from "../../../../../src/server/listener/client-guards.js";
-import { ClientSession } from "../../../../../src/server/listener/client-session.js";
-import type { ListenerLimits } from "../../../../../src/server/listener/listener-limits.js";
-import type { ListenSockets } from "../../../../../src/server/listener/socket-port.js";
-import { SocketServer } from "../../../../../src/server/listener/socket-server.js";
-import type { ConnectionSecurity } from "../../../../../src/wire/tls/connection-security.js";
-import { guardsFixture } from "../../../../server/listener/guards-fixture.js";
-import { TestNetwork } from "../../../../simulation/network/test-network.js";
-import { immediateLane } from "../../../../support/immediate-lane.js";
-import { recordingLogger } from "../../../../support/recording-logger.js";
-import { Closed, methodOf, type OpenOptions, RawClient } from "../../support/raw-client.js";
+} from "../../../../../src/protocols/amqp/listener/channel/channel-port.ts";
+import type { Method } from "../../../../../src/protocols/amqp/listener/codec/methods.ts";
+import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.ts";
+import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.ts";
+import { ListedChannels } from "../../../../../src/protocols/amqp/service/listed-channels.ts";
+import type { AmqpChange, AmqpMetadataChange } from "../../../../../src/protocols/amqp/state/amqp-info.ts";
+import type { ClientGuards } from "../../../../../src/server/listener/client-guards.ts";
+import { ClientSession } from "../../../../../src/server/listener/client-session.ts";
+import type { ListenerLimits } from "../../../../../src/server/listener/listener-limits.ts";
+import type { ListenSockets } from "../../../../../src/server/listener/socket-port.ts";
+import { SocketServer } from "../../../../../src/server/listener/socket-server.ts";
+import type { ConnectionSecurity } from "../../../../../src/wire/tls/connection-security.ts";
+import { guardsFixture } from "../../../../server/listener/guards-fixture.ts";
+import { TestNetwork } from "../../../../simulation/network/test-network.ts";
+import { immediateLane } from "../../../../support/immediate-lane.ts";
+import { recordingLogger } from "../../../../support/recording-logger.ts";
+import { Closed, methodOf, type OpenOptions, RawClient } from "../../support/raw-client.ts";
 
 export interface SceneOptions {
   /** Default: no logins. */

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { type OutgoingHttpHeaders, request as requestPlain } from "node:http";
 import { request as requestSecure } from "node:https";
 import { text } from "node:stream/consumers";
-import type { Message } from "../../../../support/stubs.js";
+import type { Message } from "../../../../support/stubs.ts";
 
 export interface ApiOptions {
   readonly port: number;

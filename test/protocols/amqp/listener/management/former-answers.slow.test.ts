@@ -1,9 +1,9 @@
 /** The answers of release 0.4.0, which `amqp.exactManagement` changes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.js";
-import { sharedCluster } from "../../support/amqp-cluster.js";
-import { callApi } from "./call-api.js";
+import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.ts";
+import { sharedCluster } from "../../support/amqp-cluster.ts";
+import { callApi } from "./call-api.ts";
 
 const [port = 0] = await freePorts(1);
 const FLAGS = ["--amqp-management-listen", `127.0.0.1:${port}`, "--compatibility", "0.4"];

@@ -1,11 +1,11 @@
 /** Answers in which the comparison with RabbitMQ has found a difference. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { textField } from "../../../../../src/protocols/amqp/model/field-table.js";
-import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.js";
-import type { Message } from "../../../../support/stubs.js";
-import { sharedCluster, uniqueName } from "../../support/amqp-cluster.js";
-import { callApi } from "./call-api.js";
+import { textField } from "../../../../../src/protocols/amqp/model/field-table.ts";
+import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.ts";
+import type { Message } from "../../../../support/stubs.ts";
+import { sharedCluster, uniqueName } from "../../support/amqp-cluster.ts";
+import { callApi } from "./call-api.ts";
 
 const [port = 0] = await freePorts(1);
 const cluster = sharedCluster({

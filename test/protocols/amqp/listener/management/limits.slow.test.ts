@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ChannelModel, connect } from "amqplib";
-import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.js";
-import { sharedCluster, uniqueName } from "../../support/amqp-cluster.js";
-import { callApi } from "./call-api.js";
+import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.ts";
+import { sharedCluster, uniqueName } from "../../support/amqp-cluster.ts";
+import { callApi } from "./call-api.ts";
 
 const [port = 0] = await freePorts(1);
 const cluster = sharedCluster({

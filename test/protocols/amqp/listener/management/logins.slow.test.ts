@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.js";
-import { SecuredCluster } from "../../../../support/secured-cluster.js";
-import { until } from "../../../../support/until.js";
-import { callApi } from "./call-api.js";
+import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.ts";
+import { SecuredCluster } from "../../../../support/secured-cluster.ts";
+import { until } from "../../../../support/until.ts";
+import { callApi } from "./call-api.ts";
 
 test("the management API has the broker's TLS, users, rules and audit log, and lists only what a user may see", async () => {
   const [port = 0] = await freePorts(1);

@@ -4,12 +4,12 @@ import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
-import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
-import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.js";
-import type { Message } from "../../../../support/stubs.js";
-import { until } from "../../../../support/until.js";
-import { sharedCluster, uniqueName } from "../../support/amqp-cluster.js";
-import { callApi } from "./call-api.js";
+import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.ts";
+import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.ts";
+import type { Message } from "../../../../support/stubs.ts";
+import { until } from "../../../../support/until.ts";
+import { sharedCluster, uniqueName } from "../../support/amqp-cluster.ts";
+import { callApi } from "./call-api.ts";
 
 const [port = 0] = await freePorts(1);
 const cluster = sharedCluster({

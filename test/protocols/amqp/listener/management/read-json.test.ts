@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readJson } from "../../../../../src/protocols/amqp/listener/management/read-json.js";
+import { readJson } from "../../../../../src/protocols/amqp/listener/management/read-json.ts";
 
 const read = (json: object) => readJson(Buffer.from(JSON.stringify(json)), 10);
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { type ConfirmChannel, connect } from "amqplib";
-import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.js";
-import { sharedCluster } from "../../support/amqp-cluster.js";
-import { callApi } from "./call-api.js";
+import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.ts";
+import { sharedCluster } from "../../support/amqp-cluster.ts";
+import { callApi } from "./call-api.ts";
 
 const [port = 0] = await freePorts(1);
 const FLAGS: Readonly<Record<number, string[]>> = {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { DeathReason } from "../../../../../src/protocols/amqp/model/death-reason.js";
-import { type FieldTable, textField } from "../../../../../src/protocols/amqp/model/field-table.js";
-import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
-import { messageOfRecord, recordOfMessage } from "../../../../../src/protocols/amqp/model/message-record.js";
-import { routingKeysOf, withHiddenBlindCopies } from "../../../../../src/protocols/amqp/model/routing-keys.js";
-import { jsonOfTable, tableOfJson } from "../../../../../src/protocols/amqp/model/table-json.js";
-import { deadLetterOf, queuesOfCycle } from "../../../../../src/protocols/amqp/service/dead-letters/dead-letter-of.js";
+import type { DeathReason } from "../../../../../src/protocols/amqp/model/death-reason.ts";
+import { type FieldTable, textField } from "../../../../../src/protocols/amqp/model/field-table.ts";
+import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.ts";
+import { messageOfRecord, recordOfMessage } from "../../../../../src/protocols/amqp/model/message-record.ts";
+import { routingKeysOf, withHiddenBlindCopies } from "../../../../../src/protocols/amqp/model/routing-keys.ts";
+import { jsonOfTable, tableOfJson } from "../../../../../src/protocols/amqp/model/table-json.ts";
+import { deadLetterOf, queuesOfCycle } from "../../../../../src/protocols/amqp/service/dead-letters/dead-letter-of.ts";
 
 const MESSAGE: AmqpMessage = {
   exchange: "in",

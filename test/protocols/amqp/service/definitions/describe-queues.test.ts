@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ownCall } from "../../../../../src/base/call-context.js";
-import { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
-import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.js";
+import { ownCall } from "../../../../../src/base/call-context.ts";
+import { Scheduler } from "../../../../../src/base/scheduler/scheduler.ts";
+import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.ts";
 import {
   describeQueues,
   type QueueStatistics,
-} from "../../../../../src/protocols/amqp/service/definitions/describe-queues.js";
-import { FakeClock, settle } from "../../../../support/fake-clock.js";
+} from "../../../../../src/protocols/amqp/service/definitions/describe-queues.ts";
+import { FakeClock, settle } from "../../../../support/fake-clock.ts";
 
 test("while new statistics take long, queues are listed after a second with their previous numbers", async () => {
   const clock = new FakeClock();

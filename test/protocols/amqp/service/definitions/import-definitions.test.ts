@@ -1,10 +1,10 @@
 /** Imports and the administration of AMQP's objects, through the client of a cluster in memory. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { ImportEntry, Quire } from "../../../../../src/client/index.js";
-import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
-import { startTestCluster, type TestCluster } from "../../../../../src/testing/index.js";
-import { SHOP, userEntry } from "../../support/amqp-definitions.js";
+import type { ImportEntry, Quire } from "../../../../../src/client/index.ts";
+import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.ts";
+import { startTestCluster, type TestCluster } from "../../../../../src/testing/index.ts";
+import { SHOP, userEntry } from "../../support/amqp-definitions.ts";
 
 let cluster: TestCluster;
 let quire: Quire;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { keepsIntent, patternNames } from "../../../../../src/protocols/amqp/service/definitions/pattern-names.js";
-import * as fc from "../../../../support/fast-check.js";
+import { keepsIntent, patternNames } from "../../../../../src/protocols/amqp/service/definitions/pattern-names.ts";
+import * as fc from "../../../../support/fast-check.ts";
 
 test("literals, prefixes and alternatives become names, and all else is narrowed", () => {
   const cases: readonly (readonly [pattern: string, names: string, isExact: boolean])[] = [

@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { QuireError } from "../../../../../src/base/errors.js";
-import { tableOfJson } from "../../../../../src/protocols/amqp/model/table-json.js";
-import { moveMessages } from "../../../../../src/protocols/amqp/service/messages/move-messages.js";
-import { brokerConfigs, hostOf } from "../../../../../src/testing/broker-configs.js";
-import { MemoryCluster } from "../../../../../src/testing/memory-cluster.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
-import { RawClient } from "../../support/raw-client.js";
+import { QuireError } from "../../../../../src/base/errors.ts";
+import { tableOfJson } from "../../../../../src/protocols/amqp/model/table-json.ts";
+import { moveMessages } from "../../../../../src/protocols/amqp/service/messages/move-messages.ts";
+import { brokerConfigs, hostOf } from "../../../../../src/testing/broker-configs.ts";
+import { MemoryCluster } from "../../../../../src/testing/memory-cluster.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
+import { RawClient } from "../../support/raw-client.ts";
 
 const IN = { name: "in" };
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, at) => String(at));

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Permission, Permissions } from "../../../../../src/base/access/access.js";
-import type { Authors } from "../../../../../src/base/access/authors.js";
-import { finish } from "../../../../../src/base/scheduler/sliced.js";
-import { allowsInSlices, requireInSlices } from "../../../../../src/protocols/amqp/service/rights/many-permissions.js";
-import { immediateLane } from "../../../../support/immediate-lane.js";
+import type { Permission, Permissions } from "../../../../../src/base/access/access.ts";
+import type { Authors } from "../../../../../src/base/access/authors.ts";
+import { finish } from "../../../../../src/base/scheduler/sliced.ts";
+import { allowsInSlices, requireInSlices } from "../../../../../src/protocols/amqp/service/rights/many-permissions.ts";
+import { immediateLane } from "../../../../support/immediate-lane.ts";
 
 const needed = Array.from(
   { length: 100 },

@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ByteQueue } from "../../../../../src/base/algorithms/byte-queue.js";
-import type { BytePipeEvents } from "../../../../../src/base/byte-pipe.js";
-import { MIB } from "../../../../../src/base/limits.js";
-import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
+import { ByteQueue } from "../../../../../src/base/algorithms/byte-queue.ts";
+import type { BytePipeEvents } from "../../../../../src/base/byte-pipe.ts";
+import { MIB } from "../../../../../src/base/limits.ts";
+import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.ts";
 import {
   packMessage,
   unpackMessage,
-} from "../../../../../src/protocols/amqp/service/temporary/queue/packed-message.js";
-import { FrameReader, writeFrame } from "../../../../../src/protocols/amqp/service/temporary/relay/frames.js";
-import { Link } from "../../../../../src/protocols/amqp/service/temporary/relay/link.js";
-import type { GuestNotes, OwnerNotes } from "../../../../../src/protocols/amqp/service/temporary/relay/notes.js";
+} from "../../../../../src/protocols/amqp/service/temporary/queue/packed-message.ts";
+import { FrameReader, writeFrame } from "../../../../../src/protocols/amqp/service/temporary/relay/frames.ts";
+import { Link } from "../../../../../src/protocols/amqp/service/temporary/relay/link.ts";
+import type { GuestNotes, OwnerNotes } from "../../../../../src/protocols/amqp/service/temporary/relay/notes.ts";
 import {
   type QueueOwner,
   RemoteQueue,
-} from "../../../../../src/protocols/amqp/service/temporary/relay/remote-queue.js";
-import { FakeClock, settle } from "../../../../support/fake-clock.js";
-import * as fc from "../../../../support/fast-check.js";
-import { messageTo, queueSpec } from "../../support/specs.js";
+} from "../../../../../src/protocols/amqp/service/temporary/relay/remote-queue.ts";
+import { FakeClock, settle } from "../../../../support/fake-clock.ts";
+import * as fc from "../../../../support/fast-check.ts";
+import { messageTo, queueSpec } from "../../support/specs.ts";
 
 const MESSAGES: AmqpMessage[] = [
   { exchange: "", routingKey: "", properties: {}, body: Buffer.alloc(0) },

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { notConnected } from "../../../../../src/base/refusals.js";
-import { GrantTable } from "../../../../../src/protocols/amqp/service/temporary/names/grant-table.js";
-import { NameGrants } from "../../../../../src/protocols/amqp/service/temporary/names/name-grants.js";
-import { NameLeases } from "../../../../../src/protocols/amqp/service/temporary/names/name-leases.js";
-import type { Claim, ClaimAnswer } from "../../../../../src/protocols/amqp/service/temporary/relay/notes.js";
-import type { TemporaryParts } from "../../../../../src/protocols/amqp/service/temporary/temporary-parts.js";
-import { FakeClock, settle } from "../../../../support/fake-clock.js";
-import { leadershipOf } from "../../../../support/fake-leadership.js";
+import { notConnected } from "../../../../../src/base/refusals.ts";
+import { GrantTable } from "../../../../../src/protocols/amqp/service/temporary/names/grant-table.ts";
+import { NameGrants } from "../../../../../src/protocols/amqp/service/temporary/names/name-grants.ts";
+import { NameLeases } from "../../../../../src/protocols/amqp/service/temporary/names/name-leases.ts";
+import type { Claim, ClaimAnswer } from "../../../../../src/protocols/amqp/service/temporary/relay/notes.ts";
+import type { TemporaryParts } from "../../../../../src/protocols/amqp/service/temporary/temporary-parts.ts";
+import { FakeClock, settle } from "../../../../support/fake-clock.ts";
+import { leadershipOf } from "../../../../support/fake-leadership.ts";
 
 const LEASE_MS = 5_000;
 

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NEWEST_FEATURE_LEVEL } from "../../../../../src/base/feature-level.js";
-import { finish } from "../../../../../src/base/scheduler/sliced.js";
-import { LocalView } from "../../../../../src/core/cluster/local-view.js";
-import { MetadataMachine } from "../../../../../src/core/cluster/metadata/metadata-machine.js";
-import { MetadataState } from "../../../../../src/core/cluster/metadata/metadata-state.js";
-import type { CommandOf } from "../../../../../src/core/cluster/metadata/section-key.js";
-import { pack } from "../../../../../src/protocols/amqp/model/packed.js";
-import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.js";
-import type { TemporaryQueues } from "../../../../../src/protocols/amqp/service/temporary/temporary-port.js";
-import { KnownTopology } from "../../../../../src/protocols/amqp/service/topology/known-topology.js";
-import { AmqpObjects } from "../../../../../src/protocols/amqp/state/amqp-objects.js";
-import { founding, node, spec } from "../../../../core/cluster/examples.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
-import { at, messageTo, policySpec, queueSpec, toQueue } from "../../support/specs.js";
+import { NEWEST_FEATURE_LEVEL } from "../../../../../src/base/feature-level.ts";
+import { finish } from "../../../../../src/base/scheduler/sliced.ts";
+import { LocalView } from "../../../../../src/core/cluster/local-view.ts";
+import { MetadataMachine } from "../../../../../src/core/cluster/metadata/metadata-machine.ts";
+import { MetadataState } from "../../../../../src/core/cluster/metadata/metadata-state.ts";
+import type { CommandOf } from "../../../../../src/core/cluster/metadata/section-key.ts";
+import { pack } from "../../../../../src/protocols/amqp/model/packed.ts";
+import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.ts";
+import type { TemporaryQueues } from "../../../../../src/protocols/amqp/service/temporary/temporary-port.ts";
+import { KnownTopology } from "../../../../../src/protocols/amqp/service/topology/known-topology.ts";
+import { AmqpObjects } from "../../../../../src/protocols/amqp/state/amqp-objects.ts";
+import { founding, node, spec } from "../../../../core/cluster/examples.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
+import { at, messageTo, policySpec, queueSpec, toQueue } from "../../support/specs.ts";
 
 test("a snapshot of the metadata replaces the bindings, the queues and the policies by which a broker routes", () => {
   const record = { ...founding(1, 2, 3), featureLevel: NEWEST_FEATURE_LEVEL };

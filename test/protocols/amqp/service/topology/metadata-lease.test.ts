@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type CallContext, ownCall } from "../../../../../src/base/call-context.js";
-import { QuireError } from "../../../../../src/base/errors.js";
-import { features } from "../../../../../src/base/feature-level.js";
-import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.js";
-import { MetadataLease } from "../../../../../src/protocols/amqp/service/topology/metadata-lease.js";
-import { FakeClock, settle } from "../../../../support/fake-clock.js";
+import { type CallContext, ownCall } from "../../../../../src/base/call-context.ts";
+import { QuireError } from "../../../../../src/base/errors.ts";
+import { features } from "../../../../../src/base/feature-level.ts";
+import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.ts";
+import { MetadataLease } from "../../../../../src/protocols/amqp/service/topology/metadata-lease.ts";
+import { FakeClock, settle } from "../../../../support/fake-clock.ts";
 
 test("a broker that stays 1.5 s behind a stream of changes answers a declaration once it has the changes that came before", async () => {
   const clock = new FakeClock();

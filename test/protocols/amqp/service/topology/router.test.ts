@@ -1,25 +1,25 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SetsByKey } from "../../../../../src/base/algorithms/sets-by-key.js";
-import { finish } from "../../../../../src/base/scheduler/sliced.js";
-import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
+import { SetsByKey } from "../../../../../src/base/algorithms/sets-by-key.ts";
+import { finish } from "../../../../../src/base/scheduler/sliced.ts";
+import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.ts";
 import {
   checkBinding,
   checkExchangeLevel,
   checkExchangeSpec,
-} from "../../../../../src/protocols/amqp/model/exchange-rules.js";
-import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
+} from "../../../../../src/protocols/amqp/model/exchange-rules.ts";
+import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.ts";
 import type {
   AmqpName,
   BindingSpec,
   ExchangeInfo,
   ExchangeSpec,
   PolicySpec,
-} from "../../../../../src/protocols/amqp/model/topology.js";
-import type { AmqpQueue } from "../../../../../src/protocols/amqp/service/amqp-queue.js";
-import { type Binding, CREATE_INDEX } from "../../../../../src/protocols/amqp/service/topology/binding-index.js";
-import { Router } from "../../../../../src/protocols/amqp/service/topology/router.js";
-import { exchangeSpec, messageTo, policySpec, toExchange, toQueue } from "../../support/specs.js";
+} from "../../../../../src/protocols/amqp/model/topology.ts";
+import type { AmqpQueue } from "../../../../../src/protocols/amqp/service/amqp-queue.ts";
+import { type Binding, CREATE_INDEX } from "../../../../../src/protocols/amqp/service/topology/binding-index.ts";
+import { Router } from "../../../../../src/protocols/amqp/service/topology/router.ts";
+import { exchangeSpec, messageTo, policySpec, toExchange, toQueue } from "../../support/specs.ts";
 
 /** Every queue exists, and is represented by its name. */
 function routerOf(specs: readonly ExchangeSpec[], bindings: readonly BindingSpec[]) {

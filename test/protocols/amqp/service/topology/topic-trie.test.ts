@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TopicTrie } from "../../../../../src/protocols/amqp/service/topology/topic-trie.js";
-import * as fc from "../../../../support/fast-check.js";
+import { TopicTrie } from "../../../../../src/protocols/amqp/service/topology/topic-trie.ts";
+import * as fc from "../../../../support/fast-check.ts";
 
 const wordsOf = (text: string): string[] => (text === "" ? [] : text.split("."));
 

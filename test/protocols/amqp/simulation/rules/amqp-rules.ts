@@ -1,12 +1,12 @@
 /** The ways of AMQP clients, of RabbitMQ's management API, and of the console's AMQP pages. */
-import { tableOfJson } from "../../../../../src/protocols/amqp/model/table-json.js";
-import { amqpRoutes } from "../../../../../src/protocols/amqp/tools/amqp-routes.js";
-import type { Data, Way } from "../../../../simulation/run/permissions/repertoire.js";
-import { rulesFeature } from "../../../../simulation/run/permissions/rules-feature.js";
-import { socketOf, type Visitor } from "../../../../simulation/run/permissions/visitor.js";
-import { ignoreRefusal } from "../../../../simulation/run/queues/sim-worker.js";
-import { RawClient } from "../../support/raw-client.js";
-import { amqpScenes } from "./amqp-scenes.js";
+import { tableOfJson } from "../../../../../src/protocols/amqp/model/table-json.ts";
+import { amqpRoutes } from "../../../../../src/protocols/amqp/tools/amqp-routes.ts";
+import type { Data, Way } from "../../../../simulation/run/permissions/repertoire.ts";
+import { rulesFeature } from "../../../../simulation/run/permissions/rules-feature.ts";
+import { socketOf, type Visitor } from "../../../../simulation/run/permissions/visitor.ts";
+import { ignoreRefusal } from "../../../../simulation/run/queues/sim-worker.ts";
+import { RawClient } from "../../support/raw-client.ts";
+import { amqpScenes } from "./amqp-scenes.ts";
 
 const CHANNEL = 1;
 const MANAGEMENT_PORT = 15_672;

@@ -1,13 +1,13 @@
 /** The data behind the denials of AMQP. */
-import type { AmqpDeclarations } from "../../../../../src/protocols/amqp/client/amqp-description.js";
-import { createTopic, TOPIC_DOORS } from "../../../../simulation/run/permissions/grpc-repertoire.js";
+import type { AmqpDeclarations } from "../../../../../src/protocols/amqp/client/amqp-description.ts";
+import { createTopic, TOPIC_DOORS } from "../../../../simulation/run/permissions/grpc-repertoire.ts";
 import {
   type Data,
   type Door,
   NO_NAMES,
   type Scene,
   type Trial,
-} from "../../../../simulation/run/permissions/repertoire.js";
+} from "../../../../simulation/run/permissions/repertoire.ts";
 
 const OF_QUEUE = ["queue VHOST:QUEUE", "topic TOPIC"];
 const QUEUE_DOORS: readonly Door[] = [

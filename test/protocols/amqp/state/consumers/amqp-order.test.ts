@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { queueLimits } from "../../../../../src/base/limits.js";
-import type { CopiedBatch } from "../../../../../src/base/records/copied-batch.js";
-import { recordIndexOf } from "../../../../../src/core/broker/copies/copy-entries.js";
-import { ByteReader, ByteWriter } from "../../../../../src/core/broker/formats/bytes.js";
-import { decodeJobIndex, encodeJobIndex } from "../../../../../src/core/broker/formats/job-index.js";
-import { JOB_BYTES } from "../../../../../src/core/broker/queues/state/dead-letters.js";
-import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.js";
-import { ServedGroupState } from "../../../../../src/core/broker/queues/state/served-group-state.js";
-import { UNTRIED } from "../../../../../src/core/broker/queues/state/tried-jobs.js";
-import { AT } from "../../../../core/broker/fixture.js";
-import { amqpGroup } from "../message-limits/amqp-group.js";
+import { queueLimits } from "../../../../../src/base/limits.ts";
+import type { CopiedBatch } from "../../../../../src/base/records/copied-batch.ts";
+import { recordIndexOf } from "../../../../../src/core/broker/copies/copy-entries.ts";
+import { ByteReader, ByteWriter } from "../../../../../src/core/broker/formats/bytes.ts";
+import { decodeJobIndex, encodeJobIndex } from "../../../../../src/core/broker/formats/job-index.ts";
+import { JOB_BYTES } from "../../../../../src/core/broker/queues/state/dead-letters.ts";
+import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.ts";
+import { ServedGroupState } from "../../../../../src/core/broker/queues/state/served-group-state.ts";
+import { UNTRIED } from "../../../../../src/core/broker/queues/state/tried-jobs.ts";
+import { AT } from "../../../../core/broker/fixture.ts";
+import { amqpGroup } from "../message-limits/amqp-group.ts";
 
 const NO_JOB = { dueMs: 0, expiresMs: 0, key: 0, tenant: 0, jobId: "", uniqueUntilMs: 0, isDuplicate: false };
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Taker } from "../../../../../src/core/broker/queues/queues-port.js";
-import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
-import { Consumers } from "../../../../../src/protocols/amqp/state/consumers/consumers.js";
-import { amqpGroup } from "../message-limits/amqp-group.js";
+import type { Taker } from "../../../../../src/core/broker/queues/queues-port.ts";
+import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.ts";
+import { Consumers } from "../../../../../src/protocols/amqp/state/consumers/consumers.ts";
+import { amqpGroup } from "../message-limits/amqp-group.ts";
 
 const CONSUMERS = 300;
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { LedQueuePartition } from "../../../../../src/core/broker/queues/leader/led-partition.js";
-import type { StepOutcome } from "../../../../../src/core/broker/queues/leader/queue-writer.js";
-import { noResult } from "../../../../../src/core/broker/queues/state/group-steps.js";
-import { ServedGroupState, type ServedStep } from "../../../../../src/core/broker/queues/state/served-group-state.js";
-import { SendHorizon } from "../../../../../src/protocols/amqp/state/consumers/send-horizon.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
+import type { LedQueuePartition } from "../../../../../src/core/broker/queues/leader/led-partition.ts";
+import type { StepOutcome } from "../../../../../src/core/broker/queues/leader/queue-writer.ts";
+import { noResult } from "../../../../../src/core/broker/queues/state/group-steps.ts";
+import { ServedGroupState, type ServedStep } from "../../../../../src/core/broker/queues/state/served-group-state.ts";
+import { SendHorizon } from "../../../../../src/protocols/amqp/state/consumers/send-horizon.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
 
 function leader(state: ServedGroupState, highWatermark = 1_000) {
   const proposed: [ServedStep, StepOutcome][] = [];

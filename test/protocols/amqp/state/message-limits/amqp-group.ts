@@ -1,25 +1,25 @@
-import type { QuireError } from "../../../../../src/base/errors.js";
-import { NEWEST_FEATURE_LEVEL } from "../../../../../src/base/feature-level.js";
-import { type JobOptions, NO_JOB_OPTIONS } from "../../../../../src/base/queues/job-options.js";
-import { defaultQueueSettings, type QueueSettings } from "../../../../../src/base/queues/queue-settings.js";
-import { plainHeader } from "../../../../../src/base/records/record-batch.js";
-import type { DataPlaneOptions } from "../../../../../src/core/broker/data-plane.js";
-import { answerRequest } from "../../../../../src/core/broker/queues/partition-requests.js";
+import type { QuireError } from "../../../../../src/base/errors.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../../../src/base/feature-level.ts";
+import { type JobOptions, NO_JOB_OPTIONS } from "../../../../../src/base/queues/job-options.ts";
+import { defaultQueueSettings, type QueueSettings } from "../../../../../src/base/queues/queue-settings.ts";
+import { plainHeader } from "../../../../../src/base/records/record-batch.ts";
+import type { DataPlaneOptions } from "../../../../../src/core/broker/data-plane.ts";
+import { answerRequest } from "../../../../../src/core/broker/queues/partition-requests.ts";
 import type {
   LeaseDelivery,
   Outcome,
   QueueCluster,
   ServedQueueCluster,
   Taker,
-} from "../../../../../src/core/broker/queues/queues-port.js";
-import { Queues } from "../../../../../src/core/cluster/metadata/queues.js";
-import { recordCodec } from "../../../../../src/node/record-codec.js";
-import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
-import { recordOfMessage } from "../../../../../src/protocols/amqp/model/message-record.js";
-import type { QueueRules } from "../../../../../src/protocols/amqp/model/topology.js";
-import { amqpQueuePolicy } from "../../../../../src/protocols/amqp/state/amqp-queue-policy.js";
-import { AT, fixture } from "../../../../core/broker/fixture.js";
-import { settle } from "../../../../support/fake-clock.js";
+} from "../../../../../src/core/broker/queues/queues-port.ts";
+import { Queues } from "../../../../../src/core/cluster/metadata/queues.ts";
+import { recordCodec } from "../../../../../src/node/record-codec.ts";
+import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.ts";
+import { recordOfMessage } from "../../../../../src/protocols/amqp/model/message-record.ts";
+import type { QueueRules } from "../../../../../src/protocols/amqp/model/topology.ts";
+import { amqpQueuePolicy } from "../../../../../src/protocols/amqp/state/amqp-queue-policy.ts";
+import { AT, fixture } from "../../../../core/broker/fixture.ts";
+import { settle } from "../../../../support/fake-clock.ts";
 
 const GROUP = 1;
 const TURNS = 12;

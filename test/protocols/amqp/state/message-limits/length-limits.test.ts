@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../../src/base/errors.js";
-import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
-import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
-import { deadLetterOf } from "../../../../../src/protocols/amqp/service/dead-letters/dead-letter-of.js";
-import { messageTo } from "../../support/specs.js";
-import { amqpGroup } from "./amqp-group.js";
+import { QuireError } from "../../../../../src/base/errors.ts";
+import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.ts";
+import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.ts";
+import { deadLetterOf } from "../../../../../src/protocols/amqp/service/dead-letters/dead-letter-of.ts";
+import { messageTo } from "../../support/specs.ts";
+import { amqpGroup } from "./amqp-group.ts";
 
 const DLX = { deadLetterExchange: "dlx" };
 const overflowIn = (error: Error | undefined): unknown =>

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../../src/base/errors.js";
-import { answerRequest } from "../../../../../src/core/broker/queues/partition-requests.js";
-import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
-import { AT } from "../../../../core/broker/fixture.js";
-import { amqpGroup } from "./amqp-group.js";
+import { QuireError } from "../../../../../src/base/errors.ts";
+import { answerRequest } from "../../../../../src/core/broker/queues/partition-requests.ts";
+import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.ts";
+import { AT } from "../../../../core/broker/fixture.ts";
+import { amqpGroup } from "./amqp-group.ts";
 
 const DLX = { deadLetterExchange: "dlx" };
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type AccessRule, allows } from "../../../../../src/base/access/access.js";
-import { creationsOf, deletionOf } from "../../../../../src/protocols/kafka/listener/admin/access/acl-changes.js";
-import { type AclFilter, matches } from "../../../../../src/protocols/kafka/listener/admin/access/acl-filter.js";
-import { type Acl, aclsOf } from "../../../../../src/protocols/kafka/model/acl.js";
-import { rulesOfAcls } from "../../../../../src/protocols/kafka/tools/mirror/kafka-acls.js";
+import { type AccessRule, allows } from "../../../../../src/base/access/access.ts";
+import { creationsOf, deletionOf } from "../../../../../src/protocols/kafka/listener/admin/access/acl-changes.ts";
+import { type AclFilter, matches } from "../../../../../src/protocols/kafka/listener/admin/access/acl-filter.ts";
+import { type Acl, aclsOf } from "../../../../../src/protocols/kafka/model/acl.ts";
+import { rulesOfAcls } from "../../../../../src/protocols/kafka/tools/mirror/kafka-acls.ts";
 
 const LEVEL_10 = { hasAllRules: false, isExact: false };
 const EXACT = { hasAllRules: true, isExact: true };

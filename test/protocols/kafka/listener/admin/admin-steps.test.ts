@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
-import { answerEach, ITEMS_MAX } from "../../../../../src/protocols/kafka/listener/admin/admin-steps.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
+import { Scheduler } from "../../../../../src/base/scheduler/scheduler.ts";
+import { answerEach, ITEMS_MAX } from "../../../../../src/protocols/kafka/listener/admin/admin-steps.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
 
 test("the broker does other work between the items of a long request", async () => {
   const clock = new FakeClock();

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { ownCall } from "../../../../../src/base/call-context.js";
-import { QuireError } from "../../../../../src/base/errors.js";
-import { features } from "../../../../../src/base/feature-level.js";
-import type { TopicInfo, TopicSettings } from "../../../../../src/core/cluster/view.js";
-import { incrementalAlterConfigs } from "../../../../../src/protocols/kafka/listener/admin/configs/alter-configs.js";
-import { ConfigOperation } from "../../../../../src/protocols/kafka/listener/admin/configs/config-change.js";
-import { deleteRecords } from "../../../../../src/protocols/kafka/listener/admin/topics/delete-records.js";
-import type { KafkaCall, KafkaEdge } from "../../../../../src/protocols/kafka/listener/server/api.js";
-import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
-import { linkBrokers } from "../../../../server/routing/linked-brokers.js";
+import { ownCall } from "../../../../../src/base/call-context.ts";
+import { QuireError } from "../../../../../src/base/errors.ts";
+import { features } from "../../../../../src/base/feature-level.ts";
+import type { TopicInfo, TopicSettings } from "../../../../../src/core/cluster/view.ts";
+import { incrementalAlterConfigs } from "../../../../../src/protocols/kafka/listener/admin/configs/alter-configs.ts";
+import { ConfigOperation } from "../../../../../src/protocols/kafka/listener/admin/configs/config-change.ts";
+import { deleteRecords } from "../../../../../src/protocols/kafka/listener/admin/topics/delete-records.ts";
+import type { KafkaCall, KafkaEdge } from "../../../../../src/protocols/kafka/listener/server/api.ts";
+import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { linkBrokers } from "../../../../server/routing/linked-brokers.ts";
 
 const TOPIC = 2;
 const call = { ...ownCall(() => 30_000), may: async () => true, auditChange: () => undefined } as unknown as KafkaCall;

@@ -1,28 +1,28 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NEWEST_FEATURE_LEVEL } from "../../../../../src/base/feature-level.js";
-import { quorumProblem } from "../../../../../src/base/topics/quorum-settings.js";
-import { checkTopicSettings, resolveTiering } from "../../../../../src/core/cluster/controller/check-topic-settings.js";
+import { NEWEST_FEATURE_LEVEL } from "../../../../../src/base/feature-level.ts";
+import { quorumProblem } from "../../../../../src/base/topics/quorum-settings.ts";
+import { checkTopicSettings, resolveTiering } from "../../../../../src/core/cluster/controller/check-topic-settings.ts";
 import {
   auditedConfigs,
   ConfigOperation,
   changeOf,
   editsAtLevel,
   replacingEdits,
-} from "../../../../../src/protocols/kafka/listener/admin/configs/config-change.js";
-import { topicEntries } from "../../../../../src/protocols/kafka/listener/admin/configs/config-entries.js";
-import { LONG_MAX } from "../../../../../src/protocols/kafka/listener/admin/configs/config-values.js";
-import { keepingChangeOf } from "../../../../../src/protocols/kafka/listener/admin/configs/kept-configs.js";
+} from "../../../../../src/protocols/kafka/listener/admin/configs/config-change.ts";
+import { topicEntries } from "../../../../../src/protocols/kafka/listener/admin/configs/config-entries.ts";
+import { LONG_MAX } from "../../../../../src/protocols/kafka/listener/admin/configs/config-values.ts";
+import { keepingChangeOf } from "../../../../../src/protocols/kafka/listener/admin/configs/kept-configs.ts";
 import {
   type ConfigChange,
   defaultState,
   TOPIC_CONFIGS,
   type TopicState,
-} from "../../../../../src/protocols/kafka/listener/admin/configs/topic-configs.js";
-import { outcomeOf } from "../../../../../src/protocols/kafka/listener/admin/refusal.js";
-import { topicRequestOf } from "../../../../../src/protocols/kafka/listener/admin/topics/topic-request.js";
-import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
-import { settings } from "../../../../core/cluster/examples.js";
+} from "../../../../../src/protocols/kafka/listener/admin/configs/topic-configs.ts";
+import { outcomeOf } from "../../../../../src/protocols/kafka/listener/admin/refusal.ts";
+import { topicRequestOf } from "../../../../../src/protocols/kafka/listener/admin/topics/topic-request.ts";
+import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { settings } from "../../../../core/cluster/examples.ts";
 
 const defaults = defaultState({ replicas: 3, settings: { ...settings, segmentAgeMs: 600_000, flush: "batch" } });
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { quotaEntries } from "../../../../../src/protocols/kafka/listener/admin/access/describe-quotas.js";
+import { quotaEntries } from "../../../../../src/protocols/kafka/listener/admin/access/describe-quotas.ts";
 
 const none = {
   bytesInPerSecond: 0,

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { kafkaConfigsAfter } from "../../../../../src/base/topics/kafka-configs.js";
-import { resolveTiering, settingsAtLevel } from "../../../../../src/core/cluster/controller/check-topic-settings.js";
+import { kafkaConfigsAfter } from "../../../../../src/base/topics/kafka-configs.ts";
+import { resolveTiering, settingsAtLevel } from "../../../../../src/core/cluster/controller/check-topic-settings.ts";
 import {
   ConfigOperation,
   replacingEdits,
-} from "../../../../../src/protocols/kafka/listener/admin/configs/config-change.js";
-import { topicEntries } from "../../../../../src/protocols/kafka/listener/admin/configs/config-entries.js";
-import { LONG_MAX } from "../../../../../src/protocols/kafka/listener/admin/configs/config-values.js";
-import { keepingChangeOf } from "../../../../../src/protocols/kafka/listener/admin/configs/kept-configs.js";
+} from "../../../../../src/protocols/kafka/listener/admin/configs/config-change.ts";
+import { topicEntries } from "../../../../../src/protocols/kafka/listener/admin/configs/config-entries.ts";
+import { LONG_MAX } from "../../../../../src/protocols/kafka/listener/admin/configs/config-values.ts";
+import { keepingChangeOf } from "../../../../../src/protocols/kafka/listener/admin/configs/kept-configs.ts";
 import {
   type ConfigChange,
   defaultState,
   type TopicState,
-} from "../../../../../src/protocols/kafka/listener/admin/configs/topic-configs.js";
-import { settings } from "../../../../core/cluster/examples.js";
+} from "../../../../../src/protocols/kafka/listener/admin/configs/topic-configs.ts";
+import { settings } from "../../../../core/cluster/examples.ts";
 
 const defaults = defaultState({ replicas: 3, settings: { ...settings, segmentAgeMs: 600_000, flush: "batch" } });
 

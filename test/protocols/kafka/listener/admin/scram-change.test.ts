@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Alteration, verifiersOf } from "../../../../../src/protocols/kafka/listener/admin/access/scram-change.js";
-import { outcomeOf } from "../../../../../src/protocols/kafka/listener/admin/refusal.js";
-import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
-import { LoginFixture, password } from "../../../../server/security/logins/login-fixture.js";
-import { upsertion } from "./upsertion.js";
+import { type Alteration, verifiersOf } from "../../../../../src/protocols/kafka/listener/admin/access/scram-change.ts";
+import { outcomeOf } from "../../../../../src/protocols/kafka/listener/admin/refusal.ts";
+import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { LoginFixture, password } from "../../../../server/security/logins/login-fixture.ts";
+import { upsertion } from "./upsertion.ts";
 
 function setUp() {
   const fixture = new LoginFixture();

@@ -1,24 +1,24 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { text } from "quiremq";
-import { kafkaCompressionOf } from "../../../../../src/base/records/kafka-batch.js";
-import { ZERO_UUID } from "../../../../../src/protocols/kafka/protocol/empty-values.js";
-import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
-import { AlterConfigsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/alter-configs.js";
-import { CreateAclsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/create-acls.js";
-import { CreateTopicsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/create-topics.js";
-import { DeleteTopicsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/delete-topics.js";
-import { FetchClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
-import { ProduceClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/produce.js";
-import { KafkaCluster } from "../../../../support/kafka-cluster.js";
+import { kafkaCompressionOf } from "../../../../../src/base/records/kafka-batch.ts";
+import { ZERO_UUID } from "../../../../../src/protocols/kafka/protocol/empty-values.ts";
+import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { AlterConfigsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/alter-configs.ts";
+import { CreateAclsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/create-acls.ts";
+import { CreateTopicsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/create-topics.ts";
+import { DeleteTopicsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/delete-topics.ts";
+import { FetchClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
+import { ProduceClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/produce.ts";
+import { KafkaCluster } from "../../../../support/kafka-cluster.ts";
 import {
   kafkaBatch,
   kafkaRecord,
   PACKINGS,
   type Packing,
   recordsOfKafkaBatch,
-} from "../../../../support/kafka-records.js";
-import { runQuire } from "../../../../support/with-secured-cluster.js";
+} from "../../../../support/kafka-records.ts";
+import { runQuire } from "../../../../support/with-secured-cluster.ts";
 
 const RECORDS = [kafkaRecord("a", "x".repeat(20_000)), kafkaRecord(null, null, 2_000)];
 

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { Quire } from "../../../../../src/client/index.js";
-import { ConfigOperation } from "../../../../../src/protocols/kafka/listener/admin/configs/config-change.js";
-import { AlterClientQuotasClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/alter-client-quotas.js";
-import { AlterUserScramCredentialsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/alter-user-scram-credentials.js";
-import { DescribeConfigsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/describe-configs.js";
-import { DescribeUserScramCredentialsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/describe-user-scram-credentials.js";
-import { IncrementalAlterConfigsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/incremental-alter-configs.js";
-import { KafkaBrokers } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-brokers.js";
-import { brokerConfigs, hostOf } from "../../../../../src/testing/broker-configs.js";
-import { MemoryCluster } from "../../../../../src/testing/memory-cluster.js";
+import type { Quire } from "../../../../../src/client/index.ts";
+import { ConfigOperation } from "../../../../../src/protocols/kafka/listener/admin/configs/config-change.ts";
+import { AlterClientQuotasClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/alter-client-quotas.ts";
+import { AlterUserScramCredentialsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/alter-user-scram-credentials.ts";
+import { DescribeConfigsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/describe-configs.ts";
+import { DescribeUserScramCredentialsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/describe-user-scram-credentials.ts";
+import { IncrementalAlterConfigsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/incremental-alter-configs.ts";
+import { KafkaBrokers } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-brokers.ts";
+import { brokerConfigs, hostOf } from "../../../../../src/testing/broker-configs.ts";
+import { MemoryCluster } from "../../../../../src/testing/memory-cluster.ts";
 
 const [TOPIC, GROUP] = [2, 32];
 const broker = (at: number): string => `${hostOf((at % 3) + 1)}:9092`;

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { silentLogger } from "../../../../../src/base/ports.js";
-import { describeGroup } from "../../../../../src/protocols/kafka/listener/consumer-groups/describe-api.js";
-import { answerHeartbeat } from "../../../../../src/protocols/kafka/listener/consumer-groups/heartbeat-api.js";
-import { TopicPatterns } from "../../../../../src/protocols/kafka/listener/consumer-groups/topic-patterns.js";
-import type { KafkaCall } from "../../../../../src/protocols/kafka/listener/server/api.js";
-import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
-import { ChildWaits } from "../../../../../src/protocols/kafka/state/groups/child-waits.js";
-import { ConsumerMembership } from "../../../../../src/protocols/kafka/state/groups/consumer/consumer-membership.js";
-import type { MembershipHost } from "../../../../../src/protocols/kafka/state/groups/membership.js";
-import type { Routing } from "../../../../../src/server/routing/routing.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
-import { immediateLane } from "../../../../support/immediate-lane.js";
-import { defaultKafkaGroupSettings, withoutOffsets } from "../../state/groups/attach-groups.js";
-import { TestGroup } from "../../state/groups/consumer/test-group.js";
+import { silentLogger } from "../../../../../src/base/ports.ts";
+import { describeGroup } from "../../../../../src/protocols/kafka/listener/consumer-groups/describe-api.ts";
+import { answerHeartbeat } from "../../../../../src/protocols/kafka/listener/consumer-groups/heartbeat-api.ts";
+import { TopicPatterns } from "../../../../../src/protocols/kafka/listener/consumer-groups/topic-patterns.ts";
+import type { KafkaCall } from "../../../../../src/protocols/kafka/listener/server/api.ts";
+import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { ChildWaits } from "../../../../../src/protocols/kafka/state/groups/child-waits.ts";
+import { ConsumerMembership } from "../../../../../src/protocols/kafka/state/groups/consumer/consumer-membership.ts";
+import type { MembershipHost } from "../../../../../src/protocols/kafka/state/groups/membership.ts";
+import type { Routing } from "../../../../../src/server/routing/routing.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
+import { immediateLane } from "../../../../support/immediate-lane.ts";
+import { defaultKafkaGroupSettings, withoutOffsets } from "../../state/groups/attach-groups.ts";
+import { TestGroup } from "../../state/groups/consumer/test-group.ts";
 
 /** A call of a user who may do everything with these topics and groups. */
 function callOf(principal: string, ...names: string[]): KafkaCall {

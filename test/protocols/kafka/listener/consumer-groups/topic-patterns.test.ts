@@ -3,8 +3,8 @@ import { test } from "node:test";
 import {
   checkPattern,
   TopicPatterns,
-} from "../../../../../src/protocols/kafka/listener/consumer-groups/topic-patterns.js";
-import { finish } from "../../state/groups/consumer/test-group.js";
+} from "../../../../../src/protocols/kafka/listener/consumer-groups/topic-patterns.ts";
+import { finish } from "../../state/groups/consumer/test-group.ts";
 
 const topics = (...names: string[]): { name: string }[] => names.map((name) => ({ name }));
 

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import kafkajs from "kafkajs";
-import { KafkaBatchAt as At, KafkaAttribute, readInt64BE } from "../../../../../src/base/records/kafka-batch.js";
-import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
-import { DescribeClientQuotasClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/describe-client-quotas.js";
-import { FetchClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
-import { ListOffsetsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/list-offsets.js";
-import { MetadataClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/metadata.js";
-import { OffsetForLeaderEpochClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/offset-for-leader-epoch.js";
-import { ProduceClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/produce.js";
-import type { KafkaConnection } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
-import { writeBatchHeader } from "../../../../../src/wire/kafka-batches/batch-header.js";
-import { KafkaCluster } from "../../../../support/kafka-cluster.js";
-import { kafkaBatch, kafkaRecord, recordsOfKafkaBatch, resealed } from "../../../../support/kafka-records.js";
-import { until, WAIT_MS_MAX } from "../../../../support/until.js";
+import { KafkaBatchAt as At, KafkaAttribute, readInt64BE } from "../../../../../src/base/records/kafka-batch.ts";
+import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { DescribeClientQuotasClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/describe-client-quotas.ts";
+import { FetchClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
+import { ListOffsetsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/list-offsets.ts";
+import { MetadataClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/metadata.ts";
+import { OffsetForLeaderEpochClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/offset-for-leader-epoch.ts";
+import { ProduceClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/produce.ts";
+import type { KafkaConnection } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-connection.ts";
+import { writeBatchHeader } from "../../../../../src/wire/kafka-batches/batch-header.ts";
+import { KafkaCluster } from "../../../../support/kafka-cluster.ts";
+import { kafkaBatch, kafkaRecord, recordsOfKafkaBatch, resealed } from "../../../../support/kafka-records.ts";
+import { until, WAIT_MS_MAX } from "../../../../support/until.ts";
 
 const { Kafka, logLevel } = kafkajs;
 

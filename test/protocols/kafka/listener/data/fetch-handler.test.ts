@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { KIB, MIB } from "../../../../../src/base/limits.js";
-import { FetchHandler } from "../../../../../src/protocols/kafka/listener/data/fetch-handler.js";
-import { KafkaBatches } from "../../../../../src/protocols/kafka/listener/records/kafka-batches.js";
-import type { KafkaCall, KafkaEdge } from "../../../../../src/protocols/kafka/listener/server/api.js";
-import type { FetchRequest } from "../../../../../src/protocols/kafka/protocol/fetch.js";
-import { AT, CompactedCluster, keyedBatch } from "../../../../core/broker/compaction/compacted-cluster.js";
-import { countDiskReads } from "../../../../support/count-disk-reads.js";
+import { KIB, MIB } from "../../../../../src/base/limits.ts";
+import { FetchHandler } from "../../../../../src/protocols/kafka/listener/data/fetch-handler.ts";
+import { KafkaBatches } from "../../../../../src/protocols/kafka/listener/records/kafka-batches.ts";
+import type { KafkaCall, KafkaEdge } from "../../../../../src/protocols/kafka/listener/server/api.ts";
+import type { FetchRequest } from "../../../../../src/protocols/kafka/protocol/fetch.ts";
+import { AT, CompactedCluster, keyedBatch } from "../../../../core/broker/compaction/compacted-cluster.ts";
+import { countDiskReads } from "../../../../support/count-disk-reads.ts";
 
 /** Returns a function that fetches `maxBytes` on one connection, and returns the offsets of the batches. */
 function consumerOf(

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { offset } from "../../../../../src/base/ids.js";
-import { KIB } from "../../../../../src/base/limits.js";
-import { EntryKind } from "../../../../../src/base/records/entry-kind.js";
-import { plainHeader } from "../../../../../src/base/records/record-batch.js";
-import { systemClock } from "../../../../../src/base/system-ports.js";
-import { listOffsets } from "../../../../../src/protocols/kafka/listener/data/offset-lookups.js";
-import { offerKafkaBatch } from "../../../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
-import type { KafkaCall } from "../../../../../src/protocols/kafka/listener/server/api.js";
-import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
-import type { Routing } from "../../../../../src/server/routing/routing.js";
-import { RecordsEncoder } from "../../../../../src/wire/codecs/records-codec.js";
-import { CompactedCluster, AT as PRICES } from "../../../../core/broker/compaction/compacted-cluster.js";
-import { AT, fixture } from "../../../../core/broker/fixture.js";
-import { kafkaBatch, kafkaRecord } from "../../../../support/kafka-records.js";
+import { offset } from "../../../../../src/base/ids.ts";
+import { KIB } from "../../../../../src/base/limits.ts";
+import { EntryKind } from "../../../../../src/base/records/entry-kind.ts";
+import { plainHeader } from "../../../../../src/base/records/record-batch.ts";
+import { systemClock } from "../../../../../src/base/system-ports.ts";
+import { listOffsets } from "../../../../../src/protocols/kafka/listener/data/offset-lookups.ts";
+import { offerKafkaBatch } from "../../../../../src/protocols/kafka/listener/records/offer-kafka-batch.ts";
+import type { KafkaCall } from "../../../../../src/protocols/kafka/listener/server/api.ts";
+import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.ts";
+import type { Routing } from "../../../../../src/server/routing/routing.ts";
+import { RecordsEncoder } from "../../../../../src/wire/codecs/records-codec.ts";
+import { CompactedCluster, AT as PRICES } from "../../../../core/broker/compaction/compacted-cluster.ts";
+import { AT, fixture } from "../../../../core/broker/fixture.ts";
+import { kafkaBatch, kafkaRecord } from "../../../../support/kafka-records.ts";
 
 test("after a batch whose late record is trimmed, a search by time reads only the batch with the answer", async (t) => {
   const { dataPlane, replica } = fixture();

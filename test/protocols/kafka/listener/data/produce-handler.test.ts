@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ownedId, transactionalOwner } from "../../../../../src/base/access/producer-owner.js";
-import { noOpMetrics, silentLogger } from "../../../../../src/base/ports.js";
-import { KafkaAttribute } from "../../../../../src/base/records/kafka-batch.js";
-import type { ProduceRequest as Write } from "../../../../../src/core/broker/data-plane-port.js";
-import { ProduceHandler } from "../../../../../src/protocols/kafka/listener/data/produce-handler.js";
-import type { KafkaCall, KafkaEdge } from "../../../../../src/protocols/kafka/listener/server/api.js";
-import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
-import { FakeClock, settle } from "../../../../support/fake-clock.js";
-import { ALL_PACKINGS, kafkaBatch, kafkaRecord } from "../../../../support/kafka-records.js";
+import { ownedId, transactionalOwner } from "../../../../../src/base/access/producer-owner.ts";
+import { noOpMetrics, silentLogger } from "../../../../../src/base/ports.ts";
+import { KafkaAttribute } from "../../../../../src/base/records/kafka-batch.ts";
+import type { ProduceRequest as Write } from "../../../../../src/core/broker/data-plane-port.ts";
+import { ProduceHandler } from "../../../../../src/protocols/kafka/listener/data/produce-handler.ts";
+import type { KafkaCall, KafkaEdge } from "../../../../../src/protocols/kafka/listener/server/api.ts";
+import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { FakeClock, settle } from "../../../../support/fake-clock.ts";
+import { ALL_PACKINGS, kafkaBatch, kafkaRecord } from "../../../../support/kafka-records.ts";
 
 const transactionalBatch = (sequence: number): Buffer =>
   kafkaBatch([kafkaRecord(null, "a")], { attributes: KafkaAttribute.transactional, producer: [7, 0, sequence] });

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type AccessRule, allows, type Permission } from "../../../../../src/base/access/access.js";
-import { ownCall } from "../../../../../src/base/call-context.js";
-import { QuireError } from "../../../../../src/base/errors.js";
-import { silentLogger } from "../../../../../src/base/ports.js";
-import { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
-import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../../../src/base/topics/coordinator-topic.js";
-import { groupApis } from "../../../../../src/protocols/kafka/listener/groups/group-apis.js";
-import type { KafkaCall, KafkaEdge } from "../../../../../src/protocols/kafka/listener/server/api.js";
-import type { ClientCodec } from "../../../../../src/protocols/kafka/protocol/api-codec.js";
-import { errorNameOf } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
+import { type AccessRule, allows, type Permission } from "../../../../../src/base/access/access.ts";
+import { ownCall } from "../../../../../src/base/call-context.ts";
+import { QuireError } from "../../../../../src/base/errors.ts";
+import { silentLogger } from "../../../../../src/base/ports.ts";
+import { Scheduler } from "../../../../../src/base/scheduler/scheduler.ts";
+import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../../../src/base/topics/coordinator-topic.ts";
+import { groupApis } from "../../../../../src/protocols/kafka/listener/groups/group-apis.ts";
+import type { KafkaCall, KafkaEdge } from "../../../../../src/protocols/kafka/listener/server/api.ts";
+import type { ClientCodec } from "../../../../../src/protocols/kafka/protocol/api-codec.ts";
+import { errorNameOf } from "../../../../../src/protocols/kafka/protocol/error-codes.ts";
 import {
   encodeRequest,
   encodeResponse,
@@ -18,25 +18,25 @@ import {
   readRequestBody,
   readRequestHeader,
   readResponseBody,
-} from "../../../../../src/protocols/kafka/protocol/headers.js";
-import { KafkaReader } from "../../../../../src/protocols/kafka/protocol/reader.js";
-import { ConsumerMembership } from "../../../../../src/protocols/kafka/state/groups/consumer/consumer-membership.js";
-import { kafkaGroupsOf } from "../../../../../src/protocols/kafka/state/groups/local-kafka-groups.js";
-import { DeleteGroupsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/delete-groups.js";
-import { DescribeGroupsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/describe-groups.js";
-import { FindCoordinatorClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/find-coordinator.js";
-import { HeartbeatClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/heartbeat.js";
-import { JoinGroupClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/join-group.js";
-import { LeaveGroupClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/leave-group.js";
-import { ListGroupsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/list-groups.js";
-import { OffsetCommitClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/offset-commit.js";
-import { OffsetDeleteClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/offset-delete.js";
-import { OffsetFetchClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.js";
-import { SyncGroupClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/sync-group.js";
-import { fixture } from "../../../../core/broker/fixture.js";
-import { FakeReplica } from "../../../../support/fake-replica.js";
-import { attachGroups } from "../../state/groups/attach-groups.js";
-import { encodeSubscription } from "../consumer-protocol.js";
+} from "../../../../../src/protocols/kafka/protocol/headers.ts";
+import { KafkaReader } from "../../../../../src/protocols/kafka/protocol/reader.ts";
+import { ConsumerMembership } from "../../../../../src/protocols/kafka/state/groups/consumer/consumer-membership.ts";
+import { kafkaGroupsOf } from "../../../../../src/protocols/kafka/state/groups/local-kafka-groups.ts";
+import { DeleteGroupsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/delete-groups.ts";
+import { DescribeGroupsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/describe-groups.ts";
+import { FindCoordinatorClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/find-coordinator.ts";
+import { HeartbeatClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/heartbeat.ts";
+import { JoinGroupClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/join-group.ts";
+import { LeaveGroupClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/leave-group.ts";
+import { ListGroupsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/list-groups.ts";
+import { OffsetCommitClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/offset-commit.ts";
+import { OffsetDeleteClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/offset-delete.ts";
+import { OffsetFetchClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.ts";
+import { SyncGroupClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/sync-group.ts";
+import { fixture } from "../../../../core/broker/fixture.ts";
+import { FakeReplica } from "../../../../support/fake-replica.ts";
+import { attachGroups } from "../../state/groups/attach-groups.ts";
+import { encodeSubscription } from "../consumer-protocol.ts";
 
 const GROUP = "Billing / été";
 const metadata = encodeSubscription({ topics: ["orders"] });

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import kafkajs from "kafkajs";
-import { growthOutlook } from "../../../../../src/console/api/growth-outlook.js";
-import { FetchClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
-import { KafkaCluster } from "../../../../support/kafka-cluster.js";
-import { until } from "../../../../support/until.js";
+import { growthOutlook } from "../../../../../src/console/api/growth-outlook.ts";
+import { FetchClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
+import { KafkaCluster } from "../../../../support/kafka-cluster.ts";
+import { until } from "../../../../support/until.ts";
 
 const KEYS = Array.from({ length: 20 }, (_, at) => `key-${at}`);
 

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
-import { KafkaWriter } from "../../../../../src/protocols/kafka/protocol/writer.js";
-import type { KafkaRecord } from "../../../../support/kafka-records.js";
+import { KafkaWriter } from "../../../../../src/protocols/kafka/protocol/writer.ts";
+import type { KafkaRecord } from "../../../../support/kafka-records.ts";
 
 /** Encodes records in the format of magic 0 or 1, with consecutive offsets. */
 export function messageSet(records: readonly KafkaRecord[], { magic = 1, offset = 0, attributes = 0 } = {}): Buffer {

@@ -1,27 +1,27 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { offset } from "../../../../../src/base/ids.js";
-import type { Frame } from "../../../../../src/base/records/frame.js";
-import { systemClock } from "../../../../../src/base/system-ports.js";
-import { OldConsumer } from "../../../../../src/protocols/kafka/listener/message-sets/old-consumer.js";
-import { ToMessageSets } from "../../../../../src/protocols/kafka/listener/message-sets/to-message-sets.js";
-import { errorNameOf } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
-import { CreateTopicsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/create-topics.js";
-import { DescribeConfigsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/describe-configs.js";
-import { FetchClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
-import { ListOffsetsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/list-offsets.js";
-import { ProduceClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/produce.js";
-import type { KafkaConnection } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
-import { KafkaCluster } from "../../../../support/kafka-cluster.js";
+import { offset } from "../../../../../src/base/ids.ts";
+import type { Frame } from "../../../../../src/base/records/frame.ts";
+import { systemClock } from "../../../../../src/base/system-ports.ts";
+import { OldConsumer } from "../../../../../src/protocols/kafka/listener/message-sets/old-consumer.ts";
+import { ToMessageSets } from "../../../../../src/protocols/kafka/listener/message-sets/to-message-sets.ts";
+import { errorNameOf } from "../../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { CreateTopicsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/create-topics.ts";
+import { DescribeConfigsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/describe-configs.ts";
+import { FetchClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
+import { ListOffsetsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/list-offsets.ts";
+import { ProduceClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/produce.ts";
+import type { KafkaConnection } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-connection.ts";
+import { KafkaCluster } from "../../../../support/kafka-cluster.ts";
 import {
   kafkaBatch,
   kafkaRecord,
   PACKINGS,
   type Packing,
   recordsOfKafkaBatch,
-} from "../../../../support/kafka-records.js";
-import { until, WAIT_MS_MAX } from "../../../../support/until.js";
-import { messageSet, resealedMessage } from "./message-set.js";
+} from "../../../../support/kafka-records.ts";
+import { until, WAIT_MS_MAX } from "../../../../support/until.ts";
+import { messageSet, resealedMessage } from "./message-set.ts";
 
 const RECORDS = [kafkaRecord("a", "one", 2_000), kafkaRecord(null, "", 1_000), kafkaRecord("", null, 3_000)];
 

@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { term } from "../../../../../src/base/ids.js";
-import { limits, MIB } from "../../../../../src/base/limits.js";
-import { BodyFormat, type Frame } from "../../../../../src/base/records/frame.js";
-import { KafkaAttribute } from "../../../../../src/base/records/kafka-batch.js";
-import { Compression, plainHeader } from "../../../../../src/base/records/record-batch.js";
-import { systemClock } from "../../../../../src/base/system-ports.js";
-import { checkBatch } from "../../../../../src/core/broker/write/check-batch.js";
-import { findTimestamp } from "../../../../../src/protocols/kafka/listener/records/find-timestamp.js";
-import { KafkaBatches } from "../../../../../src/protocols/kafka/listener/records/kafka-batches.js";
-import { offerKafkaBatch } from "../../../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
-import { RecordsCursor, RecordsEncoder } from "../../../../../src/wire/codecs/records-codec.js";
-import { uncompressKafkaRecords } from "../../../../../src/wire/compression/uncompress-kafka-records.js";
-import { kafkaToRecords } from "../../../../../src/wire/kafka-batches/kafka-to-records.js";
-import * as fc from "../../../../support/fast-check.js";
-import { frame } from "../../../../support/frames.js";
+import { term } from "../../../../../src/base/ids.ts";
+import { limits, MIB } from "../../../../../src/base/limits.ts";
+import { BodyFormat, type Frame } from "../../../../../src/base/records/frame.ts";
+import { KafkaAttribute } from "../../../../../src/base/records/kafka-batch.ts";
+import { Compression, plainHeader } from "../../../../../src/base/records/record-batch.ts";
+import { systemClock } from "../../../../../src/base/system-ports.ts";
+import { checkBatch } from "../../../../../src/core/broker/write/check-batch.ts";
+import { findTimestamp } from "../../../../../src/protocols/kafka/listener/records/find-timestamp.ts";
+import { KafkaBatches } from "../../../../../src/protocols/kafka/listener/records/kafka-batches.ts";
+import { offerKafkaBatch } from "../../../../../src/protocols/kafka/listener/records/offer-kafka-batch.ts";
+import { RecordsCursor, RecordsEncoder } from "../../../../../src/wire/codecs/records-codec.ts";
+import { uncompressKafkaRecords } from "../../../../../src/wire/compression/uncompress-kafka-records.ts";
+import { kafkaToRecords } from "../../../../../src/wire/kafka-batches/kafka-to-records.ts";
+import * as fc from "../../../../support/fast-check.ts";
+import { frame } from "../../../../support/frames.ts";
 import {
   ALL_PACKINGS,
   type KafkaRecord,
@@ -24,8 +24,8 @@ import {
   PACKINGS,
   recordsOfKafkaBatch,
   resealed,
-} from "../../../../support/kafka-records.js";
-import { kafkaRecords } from "./record-arbitraries.js";
+} from "../../../../support/kafka-records.ts";
+import { kafkaRecords } from "./record-arbitraries.ts";
 
 const LIMITS = { recordBytesMax: MIB, batchBytesMax: 2 * MIB };
 const PLACE = { ...frame({ index: 1, baseOffset: 2 ** 40 }), term: term(7) };

@@ -1,6 +1,6 @@
-import { limits } from "../../../../../src/base/limits.js";
-import * as fc from "../../../../support/fast-check.js";
-import type { KafkaRecord } from "../../../../support/kafka-records.js";
+import { limits } from "../../../../../src/base/limits.ts";
+import * as fc from "../../../../support/fast-check.ts";
+import type { KafkaRecord } from "../../../../support/kafka-records.ts";
 
 const bytes = fc
   .oneof(fc.uint8Array({ maxLength: 4 }), fc.uint8Array({ minLength: 40, maxLength: 200 }))

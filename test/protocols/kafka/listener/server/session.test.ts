@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../../../src/base/feature-level.js";
-import { noOpMetrics } from "../../../../../src/base/ports.js";
-import { serve } from "../../../../../src/protocols/kafka/listener/server/api.js";
-import { ApiTable } from "../../../../../src/protocols/kafka/listener/server/api-table.js";
-import { Session } from "../../../../../src/protocols/kafka/listener/server/session.js";
-import type { ClientCodec } from "../../../../../src/protocols/kafka/protocol/api-codec.js";
-import { EndTxn } from "../../../../../src/protocols/kafka/protocol/generated/end-txn.js";
-import { encodeRequest, LENGTH_BYTES } from "../../../../../src/protocols/kafka/protocol/headers.js";
-import { ApiVersionsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/api-versions.js";
-import { EndTxnClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/end-txn.js";
+import { features } from "../../../../../src/base/feature-level.ts";
+import { noOpMetrics } from "../../../../../src/base/ports.ts";
+import { serve } from "../../../../../src/protocols/kafka/listener/server/api.ts";
+import { ApiTable } from "../../../../../src/protocols/kafka/listener/server/api-table.ts";
+import { Session } from "../../../../../src/protocols/kafka/listener/server/session.ts";
+import type { ClientCodec } from "../../../../../src/protocols/kafka/protocol/api-codec.ts";
+import { EndTxn } from "../../../../../src/protocols/kafka/protocol/generated/end-txn.ts";
+import { encodeRequest, LENGTH_BYTES } from "../../../../../src/protocols/kafka/protocol/headers.ts";
+import { ApiVersionsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/api-versions.ts";
+import { EndTxnClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/end-txn.ts";
 
 const bytesOf = (codec: ClientCodec<never, unknown>, apiVersion: number): Buffer =>
   Buffer.concat(encodeRequest(codec, { apiVersion, correlationId: 1, clientId: "app" }, {} as never)).subarray(

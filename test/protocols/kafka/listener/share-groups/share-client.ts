@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
-import type { ClientCodec } from "../../../../../src/protocols/kafka/protocol/api-codec.js";
-import { errorNameOf } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
-import { IncrementalAlterConfigsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/incremental-alter-configs.js";
-import { ShareAcknowledgeClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/share-acknowledge.js";
-import { ShareFetchClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/share-fetch.js";
-import { ShareGroupHeartbeatClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/share-group-heartbeat.js";
-import { atCoordinator } from "../../../../../src/protocols/kafka/tools/wire-client/group-offsets.js";
-import type { KafkaAccess } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-brokers.js";
-import { KafkaCluster } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-cluster.js";
-import { succeeded } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-error.js";
-import type { SaslLogin } from "../../../../../src/protocols/kafka/tools/wire-client/sasl-login.js";
-import { recordsOfKafkaBatch } from "../../../../support/kafka-records.js";
+import type { ClientCodec } from "../../../../../src/protocols/kafka/protocol/api-codec.ts";
+import { errorNameOf } from "../../../../../src/protocols/kafka/protocol/error-codes.ts";
+import { IncrementalAlterConfigsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/incremental-alter-configs.ts";
+import { ShareAcknowledgeClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/share-acknowledge.ts";
+import { ShareFetchClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/share-fetch.ts";
+import { ShareGroupHeartbeatClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/share-group-heartbeat.ts";
+import { atCoordinator } from "../../../../../src/protocols/kafka/tools/wire-client/group-offsets.ts";
+import type { KafkaAccess } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-brokers.ts";
+import { KafkaCluster } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-cluster.ts";
+import { succeeded } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-error.ts";
+import type { SaslLogin } from "../../../../../src/protocols/kafka/tools/wire-client/sasl-login.ts";
+import { recordsOfKafkaBatch } from "../../../../support/kafka-records.ts";
 
 export const Type = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const;
 

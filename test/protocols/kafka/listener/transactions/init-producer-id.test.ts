@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { partitionOfKey } from "../../../../../src/base/algorithms/murmur2.js";
-import { COORDINATOR_PARTITIONS, coordinatorOf } from "../../../../../src/base/topics/coordinator-topic.js";
-import type { NewInstance } from "../../../../../src/core/broker/kafka-transactions/id-steps.js";
-import type { KafkaCall, KafkaEdge } from "../../../../../src/protocols/kafka/listener/server/api.js";
-import { initProducerId } from "../../../../../src/protocols/kafka/listener/transactions/init-producer-id.js";
-import { TransactionEdge } from "../../../../../src/protocols/kafka/listener/transactions/transaction-edge.js";
-import { ProducerIds } from "../../../../../src/server/routing/producer-ids.js";
-import type { Routing } from "../../../../../src/server/routing/routing.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
+import { partitionOfKey } from "../../../../../src/base/algorithms/murmur2.ts";
+import { COORDINATOR_PARTITIONS, coordinatorOf } from "../../../../../src/base/topics/coordinator-topic.ts";
+import type { NewInstance } from "../../../../../src/core/broker/kafka-transactions/id-steps.ts";
+import type { KafkaCall, KafkaEdge } from "../../../../../src/protocols/kafka/listener/server/api.ts";
+import { initProducerId } from "../../../../../src/protocols/kafka/listener/transactions/init-producer-id.ts";
+import { TransactionEdge } from "../../../../../src/protocols/kafka/listener/transactions/transaction-edge.ts";
+import { ProducerIds } from "../../../../../src/server/routing/producer-ids.ts";
+import type { Routing } from "../../../../../src/server/routing/routing.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
 
 /**
  * Starts producers at the same time on a broker that has no producer ids yet. Returns the coordinators of their ids.

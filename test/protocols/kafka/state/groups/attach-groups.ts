@@ -1,7 +1,7 @@
-import type { LocalDataPlane } from "../../../../../src/core/broker/data-plane.js";
-import type { GrowthRequests } from "../../../../../src/protocols/kafka/state/groups/child-waits.js";
-import type { KafkaGroupSettings } from "../../../../../src/protocols/kafka/state/groups/kafka-groups-port.js";
-import { LocalKafkaGroups } from "../../../../../src/protocols/kafka/state/groups/local-kafka-groups.js";
+import type { LocalDataPlane } from "../../../../../src/core/broker/data-plane.ts";
+import type { GrowthRequests } from "../../../../../src/protocols/kafka/state/groups/child-waits.ts";
+import type { KafkaGroupSettings } from "../../../../../src/protocols/kafka/state/groups/kafka-groups-port.ts";
+import { LocalKafkaGroups } from "../../../../../src/protocols/kafka/state/groups/local-kafka-groups.ts";
 
 export const defaultKafkaGroupSettings: KafkaGroupSettings = {
   initialRebalanceDelayMs: 300,

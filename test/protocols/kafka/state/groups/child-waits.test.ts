@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { silentLogger } from "../../../../../src/base/ports.js";
-import { systemRandom } from "../../../../../src/base/system-ports.js";
-import { ancestorsOf, type Growth } from "../../../../../src/base/topics/growth.js";
-import { ChildWaits, type GrowthRequests } from "../../../../../src/protocols/kafka/state/groups/child-waits.js";
-import { ClassicMembership } from "../../../../../src/protocols/kafka/state/groups/classic/classic-membership.js";
-import { withoutPartitions } from "../../../../../src/protocols/kafka/state/groups/classic/consumer-bytes.js";
-import { ConsumerMembership } from "../../../../../src/protocols/kafka/state/groups/consumer/consumer-membership.js";
-import type { OffsetToCommit } from "../../../../../src/protocols/kafka/state/groups/kafka-groups-port.js";
-import type { MembershipHost } from "../../../../../src/protocols/kafka/state/groups/membership.js";
-import { StoredGroups } from "../../../../../src/protocols/kafka/state/groups/stored-groups.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
-import { FakeView } from "../../../../support/fake-view.js";
-import { immediateLane } from "../../../../support/immediate-lane.js";
-import { defaultKafkaGroupSettings, withoutGrowth, withoutOffsets } from "./attach-groups.js";
+import { silentLogger } from "../../../../../src/base/ports.ts";
+import { systemRandom } from "../../../../../src/base/system-ports.ts";
+import { ancestorsOf, type Growth } from "../../../../../src/base/topics/growth.ts";
+import { ChildWaits, type GrowthRequests } from "../../../../../src/protocols/kafka/state/groups/child-waits.ts";
+import { ClassicMembership } from "../../../../../src/protocols/kafka/state/groups/classic/classic-membership.ts";
+import { withoutPartitions } from "../../../../../src/protocols/kafka/state/groups/classic/consumer-bytes.ts";
+import { ConsumerMembership } from "../../../../../src/protocols/kafka/state/groups/consumer/consumer-membership.ts";
+import type { OffsetToCommit } from "../../../../../src/protocols/kafka/state/groups/kafka-groups-port.ts";
+import type { MembershipHost } from "../../../../../src/protocols/kafka/state/groups/membership.ts";
+import { StoredGroups } from "../../../../../src/protocols/kafka/state/groups/stored-groups.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
+import { FakeView } from "../../../../support/fake-view.ts";
+import { immediateLane } from "../../../../support/immediate-lane.ts";
+import { defaultKafkaGroupSettings, withoutGrowth, withoutOffsets } from "./attach-groups.ts";
 
 const FIRST_OFFSET = 3;
 

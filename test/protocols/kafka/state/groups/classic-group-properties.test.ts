@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { JoinAnswer, SyncAnswer } from "../../../../../src/protocols/kafka/state/groups/classic/classic-port.js";
-import * as fc from "../../../../support/fast-check.js";
-import { type Asked, GroupDriver, protocols, REBALANCE_MS, refusalOf, SESSION_MS } from "./group-driver.js";
+import type { JoinAnswer, SyncAnswer } from "../../../../../src/protocols/kafka/state/groups/classic/classic-port.ts";
+import * as fc from "../../../../support/fast-check.ts";
+import { type Asked, GroupDriver, protocols, REBALANCE_MS, refusalOf, SESSION_MS } from "./group-driver.ts";
 
 /** A client that follows the protocol. Each call to `act` is its next request. */
 class Client {

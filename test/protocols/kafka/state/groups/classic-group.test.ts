@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { kafkaGroupLimits } from "../../../../../src/base/limits.js";
-import { checkJoinRequest } from "../../../../../src/protocols/kafka/state/groups/classic/check-join.js";
-import type { JoinRequest } from "../../../../../src/protocols/kafka/state/groups/classic/classic-port.js";
-import { countHiddenClasses } from "../../../../support/hidden-classes.js";
-import { GroupDriver, joined, joinRequest, protocols, REBALANCE_MS, refusalOf, SESSION_MS } from "./group-driver.js";
+import { kafkaGroupLimits } from "../../../../../src/base/limits.ts";
+import { checkJoinRequest } from "../../../../../src/protocols/kafka/state/groups/classic/check-join.ts";
+import type { JoinRequest } from "../../../../../src/protocols/kafka/state/groups/classic/classic-port.ts";
+import { countHiddenClasses } from "../../../../support/hidden-classes.ts";
+import { GroupDriver, joined, joinRequest, protocols, REBALANCE_MS, refusalOf, SESSION_MS } from "./group-driver.ts";
 
 /** Returns a stable group of generation 1, led by the first member. Member `a` has the assignment `for a`. */
 function stable(members: Record<string, Partial<JoinRequest>> = { a: {}, b: {} }): GroupDriver {

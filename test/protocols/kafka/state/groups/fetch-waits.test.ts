@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import type { ReplicaSetId } from "../../../../../src/base/ids.js";
-import type { FetchedPartition } from "../../../../../src/core/broker/data-plane-port.js";
-import { type GrownTarget, HeldFetches } from "../../../../../src/protocols/kafka/listener/data/held-fetches.js";
-import type { KafkaCall } from "../../../../../src/protocols/kafka/listener/server/api.js";
-import { FetchPositions } from "../../../../../src/protocols/kafka/service/fetch-positions.js";
-import type { KafkaRouting } from "../../../../../src/protocols/kafka/service/kafka-routing.js";
-import { ChildWaits, type Claim, PROVISIONAL } from "../../../../../src/protocols/kafka/state/groups/child-waits.js";
-import type { Reader } from "../../../../../src/protocols/kafka/state/groups/fetch-progress.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
-import { FakeView } from "../../../../support/fake-view.js";
+import type { ReplicaSetId } from "../../../../../src/base/ids.ts";
+import type { FetchedPartition } from "../../../../../src/core/broker/data-plane-port.ts";
+import { type GrownTarget, HeldFetches } from "../../../../../src/protocols/kafka/listener/data/held-fetches.ts";
+import type { KafkaCall } from "../../../../../src/protocols/kafka/listener/server/api.ts";
+import { FetchPositions } from "../../../../../src/protocols/kafka/service/fetch-positions.ts";
+import type { KafkaRouting } from "../../../../../src/protocols/kafka/service/kafka-routing.ts";
+import { ChildWaits, type Claim, PROVISIONAL } from "../../../../../src/protocols/kafka/state/groups/child-waits.ts";
+import type { Reader } from "../../../../../src/protocols/kafka/state/groups/fetch-progress.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
+import { FakeView } from "../../../../support/fake-view.ts";
 
 const FENCE = 10;
 const PARENT = { topic: "t", partition: 0 };

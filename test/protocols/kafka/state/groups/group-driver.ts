@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import type { ClassicEffect } from "../../../../../src/protocols/kafka/state/groups/classic/classic-effects.js";
-import { ClassicGroup } from "../../../../../src/protocols/kafka/state/groups/classic/classic-group.js";
+import type { ClassicEffect } from "../../../../../src/protocols/kafka/state/groups/classic/classic-effects.ts";
+import { ClassicGroup } from "../../../../../src/protocols/kafka/state/groups/classic/classic-group.ts";
 import type {
   JoinAnswer,
   Joined,
   JoinRequest,
   SavedGroup,
   SyncAnswer,
-} from "../../../../../src/protocols/kafka/state/groups/classic/classic-port.js";
-import type { Refusal } from "../../../../../src/protocols/kafka/state/groups/kafka-groups-port.js";
+} from "../../../../../src/protocols/kafka/state/groups/classic/classic-port.ts";
+import type { Refusal } from "../../../../../src/protocols/kafka/state/groups/kafka-groups-port.ts";
 
 export const SESSION_MS = 10_000;
 export const REBALANCE_MS = 30_000;

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, replicaSetId } from "../../../../../src/base/ids.js";
-import { kafkaGroupLimits } from "../../../../../src/base/limits.js";
-import { finish } from "../../../../../src/base/scheduler/sliced.js";
-import { encodeSteps } from "../../../../../src/core/broker/formats/steps-codec.js";
-import type { GroupStep } from "../../../../../src/protocols/kafka/state/groups/group-steps.js";
-import { StoredGroups } from "../../../../../src/protocols/kafka/state/groups/stored-groups.js";
-import * as fc from "../../../../support/fast-check.js";
+import { logIndex, replicaSetId } from "../../../../../src/base/ids.ts";
+import { kafkaGroupLimits } from "../../../../../src/base/limits.ts";
+import { finish } from "../../../../../src/base/scheduler/sliced.ts";
+import { encodeSteps } from "../../../../../src/core/broker/formats/steps-codec.ts";
+import type { GroupStep } from "../../../../../src/protocols/kafka/state/groups/group-steps.ts";
+import { StoredGroups } from "../../../../../src/protocols/kafka/state/groups/stored-groups.ts";
+import * as fc from "../../../../support/fast-check.ts";
 
 const offsetsOf = (offset: number, metadata = "") => ({
   group: "g",

@@ -3,10 +3,10 @@ import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { createServer } from "node:tls";
-import { ApiVersionsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/api-versions.js";
-import { KafkaBrokers } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-brokers.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
-import { ours, pemOf } from "../../../../wire/tls/tls-fixture.js";
+import { ApiVersionsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/api-versions.ts";
+import { KafkaBrokers } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-brokers.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
+import { ours, pemOf } from "../../../../wire/tls/tls-fixture.ts";
 
 test("a broker's certificate is checked against the server name, which may be an IP address", async (t) => {
   let requests = 0;

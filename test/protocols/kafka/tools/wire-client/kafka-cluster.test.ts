@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KafkaCluster } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-cluster.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
+import { KafkaCluster } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-cluster.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
 
 test("a broker that keeps answering with outdated metadata is replaced by another one", async (context) => {
   const clock = new FakeClock();

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
-import { ApiVersionsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/api-versions.js";
-import { KafkaConnection } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
-import { ManualClock } from "../../../../core/cluster/manual-clock.js";
+import { ApiVersionsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/api-versions.ts";
+import { KafkaConnection } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-connection.ts";
+import { ManualClock } from "../../../../core/cluster/manual-clock.ts";
 
 /** The length, the correlation id, no error and no versions. */
 const emptyResponse = (correlationId: number): Buffer =>

@@ -4,15 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { limits } from "../../../../../src/base/limits.js";
-import { KafkaBatchAt as At, KafkaAttribute } from "../../../../../src/base/records/kafka-batch.js";
-import { Compression } from "../../../../../src/base/records/record-batch.js";
-import { committedBatches } from "../../../../../src/protocols/kafka/tools/wire-client/committed-batches.js";
-import type { KafkaCluster } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-cluster.js";
-import { PartitionReader } from "../../../../../src/protocols/kafka/tools/wire-client/partition-reader.js";
-import { toCopiedBatches } from "../../../../../src/protocols/kafka/tools/wire-client/to-copied-batches.js";
-import { uncompressBatch } from "../../../../../src/wire/compression/uncompress-batch.js";
-import { plainKafkaToRecords } from "../../../../../src/wire/kafka-batches/kafka-to-records.js";
+import { limits } from "../../../../../src/base/limits.ts";
+import { KafkaBatchAt as At, KafkaAttribute } from "../../../../../src/base/records/kafka-batch.ts";
+import { Compression } from "../../../../../src/base/records/record-batch.ts";
+import { committedBatches } from "../../../../../src/protocols/kafka/tools/wire-client/committed-batches.ts";
+import type { KafkaCluster } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-cluster.ts";
+import { PartitionReader } from "../../../../../src/protocols/kafka/tools/wire-client/partition-reader.ts";
+import { toCopiedBatches } from "../../../../../src/protocols/kafka/tools/wire-client/to-copied-batches.ts";
+import { uncompressBatch } from "../../../../../src/wire/compression/uncompress-batch.ts";
+import { plainKafkaToRecords } from "../../../../../src/wire/kafka-batches/kafka-to-records.ts";
 import {
   ALL_PACKINGS,
   type BatchOptions,
@@ -20,7 +20,7 @@ import {
   kafkaBatch,
   kafkaRecord,
   resealed,
-} from "../../../../support/kafka-records.js";
+} from "../../../../support/kafka-records.ts";
 
 function batchAt(offset: number, records: readonly KafkaRecord[], options?: BatchOptions): Buffer {
   const batch = kafkaBatch(records, options);

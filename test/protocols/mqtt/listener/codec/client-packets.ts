@@ -1,8 +1,8 @@
 import { generate, type Packet } from "mqtt-packet";
-import { MIB } from "../../../../../src/base/limits.js";
-import { PacketReader } from "../../../../../src/protocols/mqtt/listener/codec/packet-reader.js";
-import type { ClientPacket, Version } from "../../../../../src/protocols/mqtt/listener/codec/packets.js";
-import { connectPacket, publishPacket } from "../../support/raw-client.js";
+import { MIB } from "../../../../../src/base/limits.ts";
+import { PacketReader } from "../../../../../src/protocols/mqtt/listener/codec/packet-reader.ts";
+import type { ClientPacket, Version } from "../../../../../src/protocols/mqtt/listener/codec/packets.ts";
+import { connectPacket, publishPacket } from "../../support/raw-client.ts";
 
 /** All properties of a message, in the words of `mqtt-packet`. */
 export const PROPERTIES = {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { generate } from "mqtt-packet";
-import type { Publish, Version } from "../../../../../src/protocols/mqtt/listener/codec/packets.js";
-import { encodePublish, SharedEncodings } from "../../../../../src/protocols/mqtt/listener/codec/write-packet.js";
-import { NO_PROPERTIES } from "../../../../../src/protocols/mqtt/model/message.js";
-import * as fc from "../../../../support/fast-check.js";
-import { connectPacket, publishPacket } from "../../support/raw-client.js";
-import { deliveryOf } from "../connection/listener-scene.js";
-import { conversation, PROPERTIES, readAll } from "./client-packets.js";
+import type { Publish, Version } from "../../../../../src/protocols/mqtt/listener/codec/packets.ts";
+import { encodePublish, SharedEncodings } from "../../../../../src/protocols/mqtt/listener/codec/write-packet.ts";
+import { NO_PROPERTIES } from "../../../../../src/protocols/mqtt/model/message.ts";
+import * as fc from "../../../../support/fast-check.ts";
+import { connectPacket, publishPacket } from "../../support/raw-client.ts";
+import { deliveryOf } from "../connection/listener-scene.ts";
+import { conversation, PROPERTIES, readAll } from "./client-packets.ts";
 
 const properties = {
   isUtf8: true,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { connectPacket, publishPacket, type RawClient } from "../../support/raw-client.js";
-import { DENIED, type Stage, sharedStage } from "./stage.js";
+import { connectPacket, publishPacket, type RawClient } from "../../support/raw-client.ts";
+import { DENIED, type Stage, sharedStage } from "./stage.ts";
 
 const { claim } = sharedStage();
 

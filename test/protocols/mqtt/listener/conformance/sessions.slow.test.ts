@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { type ConnectOptions, connectPacket, publishPacket, type RawClient } from "../../support/raw-client.js";
-import { DENIED, EVERY_QOS, type Stage, sharedStage } from "./stage.js";
+import { type ConnectOptions, connectPacket, publishPacket, type RawClient } from "../../support/raw-client.ts";
+import { DENIED, EVERY_QOS, type Stage, sharedStage } from "./stage.ts";
 
 const { claim, persistentClaim } = sharedStage();
 

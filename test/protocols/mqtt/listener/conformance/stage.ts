@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { IPublishPacket, Packet } from "mqtt-packet";
-import type { Qos } from "../../../../../src/protocols/mqtt/model/message.js";
-import { MqttScenario } from "../../support/mqtt-scenario.js";
-import type { ConnectOptions, RawClient } from "../../support/raw-client.js";
-import { citedIds } from "./statements.js";
+import type { Qos } from "../../../../../src/protocols/mqtt/model/message.ts";
+import { MqttScenario } from "../../support/mqtt-scenario.ts";
+import type { ConnectOptions, RawClient } from "../../support/raw-client.ts";
+import { citedIds } from "./statements.ts";
 
 /** In simulated time, a healthy cluster has done all that a packet causes by then. */
 const SETTLE_MS = 300;

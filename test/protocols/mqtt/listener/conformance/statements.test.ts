@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { citedIds, DEVIATIONS, STATEMENTS, UNTESTED } from "./statements.js";
+import { citedIds, DEVIATIONS, STATEMENTS, UNTESTED } from "./statements.ts";
 
-const FOLDER = new URL("../../../../../../test/protocols/mqtt/", import.meta.url);
+const FOLDER = new URL("../../", import.meta.url);
 
 const files = readdirSync(FOLDER, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".test.ts"));
 const tested = files.flatMap((file) => citedIds(readFileSync(new URL(file, FOLDER), "utf8")));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { numbers } from "../../../../simulation/scenarios/scenario.js";
-import { publishPacket } from "../../support/raw-client.js";
-import { DENIED, EVERY_QOS, type Stage, sharedStage } from "./stage.js";
+import { numbers } from "../../../../simulation/scenarios/scenario.ts";
+import { publishPacket } from "../../support/raw-client.ts";
+import { DENIED, EVERY_QOS, type Stage, sharedStage } from "./stage.ts";
 
 const { claim, persistentClaim } = sharedStage();
 

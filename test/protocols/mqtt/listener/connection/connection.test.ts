@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../../src/base/errors.js";
-import { connectPacket, publishPacket } from "../../support/raw-client.js";
-import { ListenerScene } from "./listener-scene.js";
+import { QuireError } from "../../../../../src/base/errors.ts";
+import { connectPacket, publishPacket } from "../../support/raw-client.ts";
+import { ListenerScene } from "./listener-scene.ts";
 
 const DISCONNECT = { cmd: "disconnect" } as const;
 const PING = { cmd: "pingreq" } as const;

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Packet } from "mqtt-packet";
-import { QuireError } from "../../../../../src/base/errors.js";
-import { KIB, MIB } from "../../../../../src/base/limits.js";
-import type { Lane } from "../../../../../src/base/scheduler/scheduler.js";
-import { keepBusy } from "../../../../support/busy-broker.js";
-import { publishPacket } from "../../support/raw-client.js";
-import { deliveryOf, ListenerScene } from "./listener-scene.js";
+import { QuireError } from "../../../../../src/base/errors.ts";
+import { KIB, MIB } from "../../../../../src/base/limits.ts";
+import type { Lane } from "../../../../../src/base/scheduler/scheduler.ts";
+import { keepBusy } from "../../../../support/busy-broker.ts";
+import { publishPacket } from "../../support/raw-client.ts";
+import { deliveryOf, ListenerScene } from "./listener-scene.ts";
 
 const DENIED = new QuireError("PERMISSION_DENIED", "no rule allows this client to use that name");
 const SUBSCRIBE: Packet = { cmd: "subscribe", messageId: 9, subscriptions: [{ topic: "a", qos: 1 }] };

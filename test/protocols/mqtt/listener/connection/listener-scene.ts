@@ -1,30 +1,30 @@
 import assert from "node:assert/strict";
-import type { QuireError } from "../../../../../src/base/errors.js";
-import { KIB, MIB } from "../../../../../src/base/limits.js";
-import { systemClock } from "../../../../../src/base/system-ports.js";
-import type { MqttSettings } from "../../../../../src/protocols/mqtt/listener/connection/mqtt-edge.js";
-import { mqttListener } from "../../../../../src/protocols/mqtt/listener/mqtt-listener.js";
-import { type Message, NO_PROPERTIES, type StoredMessage } from "../../../../../src/protocols/mqtt/model/message.js";
+import type { QuireError } from "../../../../../src/base/errors.ts";
+import { KIB, MIB } from "../../../../../src/base/limits.ts";
+import { systemClock } from "../../../../../src/base/system-ports.ts";
+import type { MqttSettings } from "../../../../../src/protocols/mqtt/listener/connection/mqtt-edge.ts";
+import { mqttListener } from "../../../../../src/protocols/mqtt/listener/mqtt-listener.ts";
+import { type Message, NO_PROPERTIES, type StoredMessage } from "../../../../../src/protocols/mqtt/model/message.ts";
 import type {
   Delivery,
   Session,
   SessionClient,
   SessionClosing,
   SessionRequest,
-} from "../../../../../src/protocols/mqtt/service/session-port.js";
-import type { ClientGuards } from "../../../../../src/server/listener/client-guards.js";
-import { ClientSession } from "../../../../../src/server/listener/client-session.js";
-import type { SocketListener } from "../../../../../src/server/listener/listener.js";
-import type { ListenerLimits } from "../../../../../src/server/listener/listener-limits.js";
-import { listenNodeSockets } from "../../../../../src/server/listener/node-sockets.js";
-import type { ByteSocket, ListenSockets } from "../../../../../src/server/listener/socket-port.js";
-import { SocketServer } from "../../../../../src/server/listener/socket-server.js";
-import type { ConnectionSecurity } from "../../../../../src/wire/tls/connection-security.js";
-import { guardsFixture } from "../../../../server/listener/guards-fixture.js";
-import { TestNetwork } from "../../../../simulation/network/test-network.js";
-import { immediateLane } from "../../../../support/immediate-lane.js";
-import { recordingLogger } from "../../../../support/recording-logger.js";
-import { type ConnectOptions, RawClient } from "../../support/raw-client.js";
+} from "../../../../../src/protocols/mqtt/service/session-port.ts";
+import type { ClientGuards } from "../../../../../src/server/listener/client-guards.ts";
+import { ClientSession } from "../../../../../src/server/listener/client-session.ts";
+import type { SocketListener } from "../../../../../src/server/listener/listener.ts";
+import type { ListenerLimits } from "../../../../../src/server/listener/listener-limits.ts";
+import { listenNodeSockets } from "../../../../../src/server/listener/node-sockets.ts";
+import type { ByteSocket, ListenSockets } from "../../../../../src/server/listener/socket-port.ts";
+import { SocketServer } from "../../../../../src/server/listener/socket-server.ts";
+import type { ConnectionSecurity } from "../../../../../src/wire/tls/connection-security.ts";
+import { guardsFixture } from "../../../../server/listener/guards-fixture.ts";
+import { TestNetwork } from "../../../../simulation/network/test-network.ts";
+import { immediateLane } from "../../../../support/immediate-lane.ts";
+import { recordingLogger } from "../../../../support/recording-logger.ts";
+import { type ConnectOptions, RawClient } from "../../support/raw-client.ts";
 
 export interface SceneOptions {
   /** Default: no logins. */

@@ -5,11 +5,11 @@ import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { generate } from "mqtt-packet";
 import { type ClientOptions, createWebSocketStream, WebSocket } from "ws";
-import { isTrustedOrigin } from "../../../../../src/protocols/mqtt/listener/connection/origins.js";
-import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.js";
-import { until } from "../../../../support/until.js";
-import { connectPacket, publishPacket, RawClient } from "../../support/raw-client.js";
-import { deliveryOf, ListenerScene, type SceneOptions } from "./listener-scene.js";
+import { isTrustedOrigin } from "../../../../../src/protocols/mqtt/listener/connection/origins.ts";
+import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.ts";
+import { until } from "../../../../support/until.ts";
+import { connectPacket, publishPacket, RawClient } from "../../support/raw-client.ts";
+import { deliveryOf, ListenerScene, type SceneOptions } from "./listener-scene.ts";
 
 async function start(t: TestContext, options: SceneOptions = {}) {
   const [port = 0] = await freePorts(1);

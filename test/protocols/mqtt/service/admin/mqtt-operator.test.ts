@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { MqttClientsOptions } from "../../../../../src/client/index.js";
-import { MqttScenario, persistent } from "../../support/mqtt-scenario.js";
+import type { MqttClientsOptions } from "../../../../../src/client/index.ts";
+import { MqttScenario, persistent } from "../../support/mqtt-scenario.ts";
 
 const NOTHING = {
   online: 0,

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
-import { systemClock } from "../../../../../src/base/system-ports.js";
-import { Census } from "../../../../../src/protocols/mqtt/service/admin/census.js";
-import { mergePages, type Position, scanPage } from "../../../../../src/protocols/mqtt/service/admin/pages.js";
-import { immediateLane } from "../../../../support/immediate-lane.js";
+import { Scheduler } from "../../../../../src/base/scheduler/scheduler.ts";
+import { systemClock } from "../../../../../src/base/system-ports.ts";
+import { Census } from "../../../../../src/protocols/mqtt/service/admin/census.ts";
+import { mergePages, type Position, scanPage } from "../../../../../src/protocols/mqtt/service/admin/pages.ts";
+import { immediateLane } from "../../../../support/immediate-lane.ts";
 
 test("pages have each item once and in order, even if one part has all the first ones", async () => {
   const items = Array.from({ length: 200 }, (_, at) => ({ key: String(1_000 + ((at * 37) % 200)), backlog: at % 7 }));

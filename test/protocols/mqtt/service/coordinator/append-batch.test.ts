@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ReplicaSetId } from "../../../../../src/base/ids.js";
-import { appendBatch } from "../../../../../src/protocols/mqtt/service/coordinator/append-batch.js";
-import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.js";
-import type { PartitionAppend } from "../../../../../src/server/routing/plain-record.js";
-import { FakeClock, settle } from "../../../../support/fake-clock.js";
+import type { ReplicaSetId } from "../../../../../src/base/ids.ts";
+import { appendBatch } from "../../../../../src/protocols/mqtt/service/coordinator/append-batch.ts";
+import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.ts";
+import type { PartitionAppend } from "../../../../../src/server/routing/plain-record.ts";
+import { FakeClock, settle } from "../../../../support/fake-clock.ts";
 
 test("a batch stops waiting for a silent leader as soon as the partition has another", async () => {
   const clock = new FakeClock();

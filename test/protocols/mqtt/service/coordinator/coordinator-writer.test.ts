@@ -5,9 +5,9 @@ import {
   newStepRounds,
   type StepLog,
   type StepRounds,
-} from "../../../../../src/protocols/mqtt/service/coordinator/coordinator-writer.js";
-import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.js";
-import { FakeClock, settle } from "../../../../support/fake-clock.js";
+} from "../../../../../src/protocols/mqtt/service/coordinator/coordinator-writer.ts";
+import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.ts";
+import { FakeClock, settle } from "../../../../support/fake-clock.ts";
 
 interface Shared {
   readonly clock: FakeClock;

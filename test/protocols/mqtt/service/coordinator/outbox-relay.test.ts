@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
-import { mqttLimits } from "../../../../../src/protocols/mqtt/model/mqtt-limits.js";
-import type { Coordination } from "../../../../../src/protocols/mqtt/service/coordinator/coordination.js";
-import { OutboxRelay } from "../../../../../src/protocols/mqtt/service/coordinator/outbox-relay.js";
-import type { Step } from "../../../../../src/protocols/mqtt/state/sessions/steps.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
+import { Scheduler } from "../../../../../src/base/scheduler/scheduler.ts";
+import { mqttLimits } from "../../../../../src/protocols/mqtt/model/mqtt-limits.ts";
+import type { Coordination } from "../../../../../src/protocols/mqtt/service/coordinator/coordination.ts";
+import { OutboxRelay } from "../../../../../src/protocols/mqtt/service/coordinator/outbox-relay.ts";
+import type { Step } from "../../../../../src/protocols/mqtt/state/sessions/steps.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
 
 test("the wills of a whole fleet find their topics in several turns, and in their order", async () => {
   const clock = new FakeClock();

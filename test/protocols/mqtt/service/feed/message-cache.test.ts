@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { replicaSetId } from "../../../../../src/base/ids.js";
-import { mqttLimits } from "../../../../../src/protocols/mqtt/model/mqtt-limits.js";
-import { MessageCache } from "../../../../../src/protocols/mqtt/service/feed/message-cache.js";
-import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.js";
-import { encodeRecords } from "../../../../../src/server/routing/encode-batch.js";
-import type { FetchedBatch } from "../../../../../src/server/routing/fetched-batch.js";
+import { replicaSetId } from "../../../../../src/base/ids.ts";
+import { mqttLimits } from "../../../../../src/protocols/mqtt/model/mqtt-limits.ts";
+import { MessageCache } from "../../../../../src/protocols/mqtt/service/feed/message-cache.ts";
+import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.ts";
+import { encodeRecords } from "../../../../../src/server/routing/encode-batch.ts";
+import type { FetchedBatch } from "../../../../../src/server/routing/fetched-batch.ts";
 
 const source = replicaSetId(1);
 

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { replicaSetId } from "../../../../../src/base/ids.js";
-import { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
-import type { StoredMessage } from "../../../../../src/protocols/mqtt/model/message.js";
-import type { Grant } from "../../../../../src/protocols/mqtt/model/subscription.js";
-import { WORK_PER_STEP } from "../../../../../src/protocols/mqtt/service/feed/message-feed.js";
-import { FanOut } from "../../../../../src/protocols/mqtt/service/host/fan-out.js";
-import type { Host } from "../../../../../src/protocols/mqtt/service/host/host.js";
-import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
-import { MqttScenario } from "../../support/mqtt-scenario.js";
-import { publishPacket } from "../../support/raw-client.js";
+import { replicaSetId } from "../../../../../src/base/ids.ts";
+import { Scheduler } from "../../../../../src/base/scheduler/scheduler.ts";
+import type { StoredMessage } from "../../../../../src/protocols/mqtt/model/message.ts";
+import type { Grant } from "../../../../../src/protocols/mqtt/model/subscription.ts";
+import { WORK_PER_STEP } from "../../../../../src/protocols/mqtt/service/feed/message-feed.ts";
+import { FanOut } from "../../../../../src/protocols/mqtt/service/host/fan-out.ts";
+import type { Host } from "../../../../../src/protocols/mqtt/service/host/host.ts";
+import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
+import { MqttScenario } from "../../support/mqtt-scenario.ts";
+import { publishPacket } from "../../support/raw-client.ts";
 
 class Recorder {
   readonly got: string[] = [];

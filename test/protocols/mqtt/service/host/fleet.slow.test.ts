@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CoordinatorLine } from "../../../../../src/protocols/mqtt/service/host/coordinator-line.js";
-import { MqttScenario } from "../../support/mqtt-scenario.js";
+import { CoordinatorLine } from "../../../../../src/protocols/mqtt/service/host/coordinator-line.ts";
+import { MqttScenario } from "../../support/mqtt-scenario.ts";
 
 test("a fleet that connects and subscribes at once has a bounded number of requests at its coordinators", (t) =>
   MqttScenario.run(async (mqtt) => {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
-import { mqttLimits } from "../../../../../src/protocols/mqtt/model/mqtt-limits.js";
-import { inWindow } from "../../../../../src/protocols/mqtt/service/host/in-window.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
+import { Scheduler } from "../../../../../src/base/scheduler/scheduler.ts";
+import { mqttLimits } from "../../../../../src/protocols/mqtt/model/mqtt-limits.ts";
+import { inWindow } from "../../../../../src/protocols/mqtt/service/host/in-window.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
 
 function scene() {
   const clock = new FakeClock();

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Packet } from "mqtt-packet";
-import { mqttLimits } from "../../../../../src/protocols/mqtt/model/mqtt-limits.js";
-import { CoordinatorLine } from "../../../../../src/protocols/mqtt/service/host/coordinator-line.js";
-import type { Host } from "../../../../../src/protocols/mqtt/service/host/host.js";
-import { LedSource } from "../../../../../src/protocols/mqtt/service/retained/led-source.js";
-import { MqttScenario, persistent } from "../../support/mqtt-scenario.js";
-import type { RawClient } from "../../support/raw-client.js";
+import { mqttLimits } from "../../../../../src/protocols/mqtt/model/mqtt-limits.ts";
+import { CoordinatorLine } from "../../../../../src/protocols/mqtt/service/host/coordinator-line.ts";
+import type { Host } from "../../../../../src/protocols/mqtt/service/host/host.ts";
+import { LedSource } from "../../../../../src/protocols/mqtt/service/retained/led-source.ts";
+import { MqttScenario, persistent } from "../../support/mqtt-scenario.ts";
+import type { RawClient } from "../../support/raw-client.ts";
 
 const NAMES = Array.from({ length: 1_200 }, (_, at) => `node/${at}`);
 const QUOTA_EXCEEDED = 0x97;

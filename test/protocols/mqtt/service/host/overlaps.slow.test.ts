@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { IPublishPacket } from "mqtt-packet";
-import { coordinatorOf } from "../../../../../src/protocols/mqtt/service/coordinator-notes.js";
-import { MqttScenario, persistent } from "../../support/mqtt-scenario.js";
-import type { RawClient } from "../../support/raw-client.js";
+import { coordinatorOf } from "../../../../../src/protocols/mqtt/service/coordinator-notes.ts";
+import { MqttScenario, persistent } from "../../support/mqtt-scenario.ts";
+import type { RawClient } from "../../support/raw-client.ts";
 
 const summary = ({ payload, qos, dup, properties }: IPublishPacket): string =>
   `${payload} q${qos}${dup ? " dup" : ""} for ${[properties?.subscriptionIdentifier].flat().sort()}`;

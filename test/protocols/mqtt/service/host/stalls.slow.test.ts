@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MqttScenario } from "../../support/mqtt-scenario.js";
-import type { ConnectOptions, RawClient } from "../../support/raw-client.js";
+import { MqttScenario } from "../../support/mqtt-scenario.ts";
+import type { ConnectOptions, RawClient } from "../../support/raw-client.ts";
 
 const DEVICE: ConnectOptions = { clientId: "device", clean: false, protocolVersion: 4 };
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MqttScenario, persistent } from "../../support/mqtt-scenario.js";
-import type { RawClient } from "../../support/raw-client.js";
+import { MqttScenario, persistent } from "../../support/mqtt-scenario.ts";
+import type { RawClient } from "../../support/raw-client.ts";
 
 const PREFIX = "$SYS/broker/";
 

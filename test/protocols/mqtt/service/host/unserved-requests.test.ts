@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MqttScenario } from "../../support/mqtt-scenario.js";
+import { MqttScenario } from "../../support/mqtt-scenario.ts";
 
 /** Returns a list that gets the reason and the remedy of each warning of broker 1. */
 function warningsOf(mqtt: MqttScenario): string[] {

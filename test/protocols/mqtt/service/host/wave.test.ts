@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Fifo } from "../../../../../src/base/algorithms/fifo.js";
-import { WAVE_MS_MAX, Wave, type WaveRecord } from "../../../../../src/protocols/mqtt/service/host/wave.js";
-import { FakeClock, settle } from "../../../../support/fake-clock.js";
+import { Fifo } from "../../../../../src/base/algorithms/fifo.ts";
+import { WAVE_MS_MAX, Wave, type WaveRecord } from "../../../../../src/protocols/mqtt/service/host/wave.ts";
+import { FakeClock, settle } from "../../../../support/fake-clock.ts";
 
 const WRITE_MS = 4;
 

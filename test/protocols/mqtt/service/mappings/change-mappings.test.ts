@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { mappingLimits } from "../../../../../src/protocols/mqtt/model/mapping.js";
-import type { Mappings } from "../../../../../src/protocols/mqtt/service/mappings-port.js";
-import { numbers, Scenario, SECOND_MS } from "../../../../simulation/scenarios/scenario.js";
+import { mappingLimits } from "../../../../../src/protocols/mqtt/model/mapping.ts";
+import type { Mappings } from "../../../../../src/protocols/mqtt/service/mappings-port.ts";
+import { numbers, Scenario, SECOND_MS } from "../../../../simulation/scenarios/scenario.ts";
 
 const mappingsOf = ({ brokers }: Scenario): Mappings[] =>
   brokers.map(({ routing }) => routing?.mqtt.mappings ?? assert.fail("the broker runs"));

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Mappings } from "../../../../../src/protocols/mqtt/service/mappings-port.js";
-import type { SimBroker } from "../../../../simulation/run/sim-broker.js";
-import { numbers, Scenario, SECOND_MS } from "../../../../simulation/scenarios/scenario.js";
+import type { Mappings } from "../../../../../src/protocols/mqtt/service/mappings-port.ts";
+import type { SimBroker } from "../../../../simulation/run/sim-broker.ts";
+import { numbers, Scenario, SECOND_MS } from "../../../../simulation/scenarios/scenario.ts";
 
 const mappingsOf = (broker: SimBroker | undefined): Mappings =>
   broker?.routing?.mqtt.mappings ?? assert.fail("the broker runs");

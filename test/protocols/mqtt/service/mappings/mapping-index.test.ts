@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ProtocolSections } from "../../../../../src/core/cluster/metadata/protocol-sections.js";
-import type { TopicInfo } from "../../../../../src/core/cluster/view.js";
-import { covers } from "../../../../../src/protocols/mqtt/model/names.js";
-import { MappingIndex } from "../../../../../src/protocols/mqtt/service/mappings/mapping-index.js";
-import { MqttMappings } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.js";
-import * as fc from "../../../../support/fast-check.js";
+import { ProtocolSections } from "../../../../../src/core/cluster/metadata/protocol-sections.ts";
+import type { TopicInfo } from "../../../../../src/core/cluster/view.ts";
+import { covers } from "../../../../../src/protocols/mqtt/model/names.ts";
+import { MappingIndex } from "../../../../../src/protocols/mqtt/service/mappings/mapping-index.ts";
+import { MqttMappings } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.ts";
+import * as fc from "../../../../support/fast-check.ts";
 
 const TOPICS = ["t0", "t1", "t2", "mqtt"];
 

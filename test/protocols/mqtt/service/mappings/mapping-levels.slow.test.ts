@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { partitionOfKey } from "../../../../../src/base/algorithms/murmur2.js";
-import { RetainedCluster } from "../retained/retained-cluster.js";
+import { partitionOfKey } from "../../../../../src/base/algorithms/murmur2.ts";
+import { RetainedCluster } from "../retained/retained-cluster.ts";
 
 const NAMES = ["DBIRTH/press/1", "DDATA/press/2", "NBIRTH/press", "NCMD/press", "NDATA/press", "NDEATH/press"].map(
   (rest) => `spBv1.0/hall/${rest}`,

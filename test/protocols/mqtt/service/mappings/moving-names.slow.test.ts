@@ -1,11 +1,11 @@
 /** Devices publish and subscribe while their names move between topics. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { mappingLimits } from "../../../../../src/protocols/mqtt/model/mapping.js";
-import { mqttOf } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.js";
-import { MINUTE_MS, numbers, SECOND_MS } from "../../../../simulation/scenarios/scenario.js";
-import { MqttScenario, persistent } from "../../support/mqtt-scenario.js";
-import type { RawClient } from "../../support/raw-client.js";
+import { mappingLimits } from "../../../../../src/protocols/mqtt/model/mapping.ts";
+import { mqttOf } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.ts";
+import { MINUTE_MS, numbers, SECOND_MS } from "../../../../simulation/scenarios/scenario.ts";
+import { MqttScenario, persistent } from "../../support/mqtt-scenario.ts";
+import type { RawClient } from "../../support/raw-client.ts";
 
 /** Publishes `NAME NUMBER` through each broker while the steps run, and returns the acknowledged payloads. */
 async function publishDuring(mqtt: MqttScenario, steps: readonly (() => Promise<unknown>)[]): Promise<string[]> {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { retainedLimits } from "../../../../../src/protocols/mqtt/state/retained/retained-limits.js";
-import { Lines } from "../../../../../src/server/routing/peers/lines.js";
-import type { SimBroker } from "../../../../simulation/run/sim-broker.js";
-import { numbers } from "../../../../simulation/scenarios/scenario.js";
-import { RetainedCluster } from "./retained-cluster.js";
+import { retainedLimits } from "../../../../../src/protocols/mqtt/state/retained/retained-limits.ts";
+import { Lines } from "../../../../../src/server/routing/peers/lines.ts";
+import type { SimBroker } from "../../../../simulation/run/sim-broker.ts";
+import { numbers } from "../../../../simulation/scenarios/scenario.ts";
+import { RetainedCluster } from "./retained-cluster.ts";
 
 const messages = (count: number): string[] => numbers(count).map((n) => `a/${n + 10_000}=${n}`);
 

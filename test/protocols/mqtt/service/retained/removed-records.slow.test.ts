@@ -1,11 +1,11 @@
 /** Retained messages outlive their records, their leader and their replicas. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { KIB, MIB } from "../../../../../src/base/limits.js";
-import { compactedOffset } from "../../../../../src/core/broker/readable-range.js";
-import { retainedLimits } from "../../../../../src/protocols/mqtt/state/retained/retained-limits.js";
-import { DAY_MS, MINUTE_MS, numbers, SECOND_MS } from "../../../../simulation/scenarios/scenario.js";
-import { RetainedCluster } from "./retained-cluster.js";
+import { KIB, MIB } from "../../../../../src/base/limits.ts";
+import { compactedOffset } from "../../../../../src/core/broker/readable-range.ts";
+import { retainedLimits } from "../../../../../src/protocols/mqtt/state/retained/retained-limits.ts";
+import { DAY_MS, MINUTE_MS, numbers, SECOND_MS } from "../../../../simulation/scenarios/scenario.ts";
+import { RetainedCluster } from "./retained-cluster.ts";
 
 /** Leaders then examine records only when a request or a removal needs them. */
 function stopFollowing(context: TestContext): void {

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
-import { ownCall } from "../../../../../src/base/call-context.js";
-import { type CreateTopicOptions, type Quire, text } from "../../../../../src/client/index.js";
-import { findState } from "../../../../../src/core/broker/partition/partition-state.js";
-import type { Replica } from "../../../../../src/core/replica/replica-ports.js";
-import type { StoredMessage } from "../../../../../src/protocols/mqtt/model/message.js";
-import { newSources } from "../../../../../src/protocols/mqtt/service/mappings/new-sources.js";
-import type { Source } from "../../../../../src/protocols/mqtt/service/mappings-port.js";
-import type { MqttParts } from "../../../../../src/protocols/mqtt/service/mqtt-parts.js";
-import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.js";
-import type { Retained } from "../../../../../src/protocols/mqtt/service/retained/retained.js";
-import { mqttOf } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.js";
-import { RetainedState } from "../../../../../src/protocols/mqtt/state/retained/retained-state.js";
-import { listOffsets } from "../../../../../src/server/routing/list-offsets.js";
-import type { SimBroker } from "../../../../simulation/run/sim-broker.js";
-import { Scenario } from "../../../../simulation/scenarios/scenario.js";
+import { ownCall } from "../../../../../src/base/call-context.ts";
+import { type CreateTopicOptions, type Quire, text } from "../../../../../src/client/index.ts";
+import { findState } from "../../../../../src/core/broker/partition/partition-state.ts";
+import type { Replica } from "../../../../../src/core/replica/replica-ports.ts";
+import type { StoredMessage } from "../../../../../src/protocols/mqtt/model/message.ts";
+import { newSources } from "../../../../../src/protocols/mqtt/service/mappings/new-sources.ts";
+import type { Source } from "../../../../../src/protocols/mqtt/service/mappings-port.ts";
+import type { MqttParts } from "../../../../../src/protocols/mqtt/service/mqtt-parts.ts";
+import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.ts";
+import type { Retained } from "../../../../../src/protocols/mqtt/service/retained/retained.ts";
+import { mqttOf } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.ts";
+import { RetainedState } from "../../../../../src/protocols/mqtt/state/retained/retained-state.ts";
+import { listOffsets } from "../../../../../src/server/routing/list-offsets.ts";
+import type { SimBroker } from "../../../../simulation/run/sim-broker.ts";
+import { Scenario } from "../../../../simulation/scenarios/scenario.ts";
 
 export const RETAIN = { "mqtt-retain": "true" };
 export const textsOf = (messages: readonly StoredMessage[]): string[] =>

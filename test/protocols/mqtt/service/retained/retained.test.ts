@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB } from "../../../../../src/base/limits.js";
-import type { StoredMessage } from "../../../../../src/protocols/mqtt/model/message.js";
-import { retainedLimits } from "../../../../../src/protocols/mqtt/state/retained/retained-limits.js";
-import { MINUTE_MS, numbers } from "../../../../simulation/scenarios/scenario.js";
-import { RETAIN, RetainedCluster, textsOf } from "./retained-cluster.js";
+import { KIB } from "../../../../../src/base/limits.ts";
+import type { StoredMessage } from "../../../../../src/protocols/mqtt/model/message.ts";
+import { retainedLimits } from "../../../../../src/protocols/mqtt/state/retained/retained-limits.ts";
+import { MINUTE_MS, numbers } from "../../../../simulation/scenarios/scenario.ts";
+import { RETAIN, RetainedCluster, textsOf } from "./retained-cluster.ts";
 
 test("a subscription gets the last retained message of each name before its start, in pages", () =>
   RetainedCluster.run(async (cluster) => {

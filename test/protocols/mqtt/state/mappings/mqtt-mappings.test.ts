@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MetadataState } from "../../../../../src/core/cluster/metadata/metadata-state.js";
-import { mappingLimits } from "../../../../../src/protocols/mqtt/model/mapping.js";
-import type { MqttCommand } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-info.js";
-import { MqttMappings } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.js";
-import { founding, node, spec } from "../../../../core/cluster/examples.js";
+import { MetadataState } from "../../../../../src/core/cluster/metadata/metadata-state.ts";
+import { mappingLimits } from "../../../../../src/protocols/mqtt/model/mapping.ts";
+import type { MqttCommand } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-info.ts";
+import { MqttMappings } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.ts";
+import { founding, node, spec } from "../../../../core/cluster/examples.ts";
 
 const create = (state: MetadataState<MqttCommand>, name: string) =>
   state.apply({

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { QuireError } from "../../../../../src/base/errors.js";
-import { EntryKind } from "../../../../../src/base/records/entry-kind.js";
-import { BodyFormat } from "../../../../../src/base/records/frame.js";
-import { Compression, plainHeader } from "../../../../../src/base/records/record-batch.js";
-import { recordCodec } from "../../../../../src/node/record-codec.js";
-import { Indexer, type IndexerOptions } from "../../../../../src/protocols/mqtt/state/retained/indexer.js";
-import { messageOfValue } from "../../../../../src/protocols/mqtt/state/retained/retained-entry.js";
-import { retainedLimits } from "../../../../../src/protocols/mqtt/state/retained/retained-limits.js";
-import { RetainedStore } from "../../../../../src/protocols/mqtt/state/retained/retained-store.js";
-import { AT, CompactedCluster } from "../../../../core/broker/compaction/compacted-cluster.js";
-import { kafkaBatch, kafkaRecord } from "../../../../support/kafka-records.js";
+import { QuireError } from "../../../../../src/base/errors.ts";
+import { EntryKind } from "../../../../../src/base/records/entry-kind.ts";
+import { BodyFormat } from "../../../../../src/base/records/frame.ts";
+import { Compression, plainHeader } from "../../../../../src/base/records/record-batch.ts";
+import { recordCodec } from "../../../../../src/node/record-codec.ts";
+import { Indexer, type IndexerOptions } from "../../../../../src/protocols/mqtt/state/retained/indexer.ts";
+import { messageOfValue } from "../../../../../src/protocols/mqtt/state/retained/retained-entry.ts";
+import { retainedLimits } from "../../../../../src/protocols/mqtt/state/retained/retained-limits.ts";
+import { RetainedStore } from "../../../../../src/protocols/mqtt/state/retained/retained-store.ts";
+import { AT, CompactedCluster } from "../../../../core/broker/compaction/compacted-cluster.ts";
+import { kafkaBatch, kafkaRecord } from "../../../../support/kafka-records.ts";
 
 const TRUE = Buffer.from("true");
 const recordOf = (name: string, payload = "1"): Buffer =>

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { covers } from "../../../../../src/protocols/mqtt/model/names.js";
-import { findRows } from "../../../../../src/protocols/mqtt/state/retained/find-rows.js";
-import { keyOf, NameTable, nameOf, type Row } from "../../../../../src/protocols/mqtt/state/retained/name-table.js";
-import { retainedLimits } from "../../../../../src/protocols/mqtt/state/retained/retained-limits.js";
-import { World } from "../../../../simulation/kernel/world.js";
+import { covers } from "../../../../../src/protocols/mqtt/model/names.ts";
+import { findRows } from "../../../../../src/protocols/mqtt/state/retained/find-rows.ts";
+import { keyOf, NameTable, nameOf, type Row } from "../../../../../src/protocols/mqtt/state/retained/name-table.ts";
+import { retainedLimits } from "../../../../../src/protocols/mqtt/state/retained/retained-limits.ts";
+import { World } from "../../../../simulation/kernel/world.ts";
 
 const LEVELS = ["", "a", "a-", "a0", "ab", "b", "$s", " ", "é", "😀", "😁", "\n"];
 const random = new World({ seed: 1 }).random("names");

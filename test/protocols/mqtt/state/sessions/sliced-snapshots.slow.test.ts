@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ReplicaSetId } from "../../../../../src/base/ids.js";
-import { Scheduler } from "../../../../../src/base/scheduler/scheduler.js";
-import { finish } from "../../../../../src/base/scheduler/sliced.js";
-import { createPartitionState } from "../../../../../src/node/state-machines.js";
-import { CoordinatorState } from "../../../../../src/protocols/mqtt/state/sessions/coordinator-state.js";
-import type { HostRequest, Step } from "../../../../../src/protocols/mqtt/state/sessions/steps.js";
+import type { ReplicaSetId } from "../../../../../src/base/ids.ts";
+import { Scheduler } from "../../../../../src/base/scheduler/scheduler.ts";
+import { finish } from "../../../../../src/base/scheduler/sliced.ts";
+import { createPartitionState } from "../../../../../src/node/state-machines.ts";
+import { CoordinatorState } from "../../../../../src/protocols/mqtt/state/sessions/coordinator-state.ts";
+import type { HostRequest, Step } from "../../../../../src/protocols/mqtt/state/sessions/steps.ts";
 import {
   encodeTables,
   encodeTablesInSlices,
-} from "../../../../../src/protocols/mqtt/state/sessions/tables-snapshot.js";
-import { ManualClock } from "../../../../core/cluster/manual-clock.js";
+} from "../../../../../src/protocols/mqtt/state/sessions/tables-snapshot.ts";
+import { ManualClock } from "../../../../core/cluster/manual-clock.ts";
 
 const source = 1 as ReplicaSetId;
 const SHARED = "$share/g/t";

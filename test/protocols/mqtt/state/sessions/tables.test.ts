@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ReplicaSetId } from "../../../../../src/base/ids.js";
-import { finish } from "../../../../../src/base/scheduler/sliced.js";
-import type { CoordinatorLimits } from "../../../../../src/protocols/mqtt/state/sessions/ledger.js";
-import { Track } from "../../../../../src/protocols/mqtt/state/sessions/match-list.js";
-import type { HostRequest, Step } from "../../../../../src/protocols/mqtt/state/sessions/steps.js";
-import { packetIdOf } from "../../../../../src/protocols/mqtt/state/sessions/stored-session.js";
-import { Tables } from "../../../../../src/protocols/mqtt/state/sessions/tables.js";
+import type { ReplicaSetId } from "../../../../../src/base/ids.ts";
+import { finish } from "../../../../../src/base/scheduler/sliced.ts";
+import type { CoordinatorLimits } from "../../../../../src/protocols/mqtt/state/sessions/ledger.ts";
+import { Track } from "../../../../../src/protocols/mqtt/state/sessions/match-list.ts";
+import type { HostRequest, Step } from "../../../../../src/protocols/mqtt/state/sessions/steps.ts";
+import { packetIdOf } from "../../../../../src/protocols/mqtt/state/sessions/stored-session.ts";
+import { Tables } from "../../../../../src/protocols/mqtt/state/sessions/tables.ts";
 import {
   decodeTables,
   encodeTables,
   encodeTablesInSlices,
-} from "../../../../../src/protocols/mqtt/state/sessions/tables-snapshot.js";
-import * as fc from "../../../../support/fast-check.js";
+} from "../../../../../src/protocols/mqtt/state/sessions/tables-snapshot.ts";
+import * as fc from "../../../../support/fast-check.ts";
 
 const SOURCE = 1 as ReplicaSetId;
 const PENDING_PUBLISH = { name: "n", record: "AAAA" };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { consumerSettings } from "../../../../../src/protocols/rocketmq/listener/consume/consumer-settings.js";
+import { consumerSettings } from "../../../../../src/protocols/rocketmq/listener/consume/consumer-settings.ts";
 
 async function batchSizeAt(featureLevel: number) {
   const edge = { routing: { view: { featureLevel } } };

@@ -4,10 +4,10 @@ import {
   FilterType,
   type Message,
   protoTimeOf,
-} from "../../../../../src/protocols/rocketmq/listener/messages.js";
-import { clientChannelOptions } from "../../../../../src/wire/channel-options.js";
-import { Scenario, type ScenarioClient } from "../../../../simulation/scenarios/scenario.js";
-import { codeOf, RawClient } from "../../support/raw-client.js";
+} from "../../../../../src/protocols/rocketmq/listener/messages.ts";
+import { clientChannelOptions } from "../../../../../src/wire/channel-options.ts";
+import { Scenario, type ScenarioClient } from "../../../../simulation/scenarios/scenario.ts";
+import { codeOf, RawClient } from "../../support/raw-client.ts";
 
 export const textsOf = (messages: readonly Message[]) =>
   messages.map(({ body, systemProperties }) => `${body}#${systemProperties?.deliveryAttempt}`);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Language, msOf } from "../../../../../src/protocols/rocketmq/listener/messages.js";
-import { assertBetween } from "../../../../simulation/scenarios/scenario.js";
-import { onStage, textsOf } from "./consumer-stage.js";
+import { Language, msOf } from "../../../../../src/protocols/rocketmq/listener/messages.ts";
+import { assertBetween } from "../../../../simulation/scenarios/scenario.ts";
+import { onStage, textsOf } from "./consumer-stage.ts";
 
 const PUSHED = { autoRenew: true } as const;
 

@@ -3,9 +3,9 @@ import { test } from "node:test";
 import {
   type AddressedReceipt,
   ReceiptSender,
-} from "../../../../../src/protocols/rocketmq/listener/consume/receipt-sender.js";
-import { ROUND_MS_MAX, ROUND_WRITES_MIN } from "../../../../../src/server/routing/streams/write/topic-rounds.js";
-import { FakeClock, settle } from "../../../../support/fake-clock.js";
+} from "../../../../../src/protocols/rocketmq/listener/consume/receipt-sender.ts";
+import { ROUND_MS_MAX, ROUND_WRITES_MIN } from "../../../../../src/server/routing/streams/write/topic-rounds.ts";
+import { FakeClock, settle } from "../../../../support/fake-clock.ts";
 
 /** Group 1 has this many acknowledgements in flight. */
 async function withReceiptsInFlight(receipts: number) {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { assertBetween } from "../../../../simulation/scenarios/scenario.js";
-import { codeOf } from "../../support/raw-client.js";
-import { onStage, textsOf } from "./consumer-stage.js";
+import { assertBetween } from "../../../../simulation/scenarios/scenario.ts";
+import { codeOf } from "../../support/raw-client.ts";
+import { onStage, textsOf } from "./consumer-stage.ts";
 
 describe("a simple consumer", () => {
   it("settles through any broker after a failover, and may repeat an acknowledgement", () =>

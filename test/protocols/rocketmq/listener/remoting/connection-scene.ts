@@ -1,19 +1,19 @@
-import type { Answer, Command } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import type { HandlerRow, Peer, RemotingEdge } from "../../../../../src/protocols/rocketmq/listener/remoting/edge.js";
-import { handlers as served } from "../../../../../src/protocols/rocketmq/listener/remoting/handlers.js";
-import { Reports } from "../../../../../src/protocols/rocketmq/listener/remoting/reports.js";
-import { Session } from "../../../../../src/protocols/rocketmq/listener/remoting/session.js";
-import type { ClientGuards } from "../../../../../src/server/listener/client-guards.js";
-import { ClientSession } from "../../../../../src/server/listener/client-session.js";
-import type { ListenerLimits } from "../../../../../src/server/listener/listener-limits.js";
-import { RequestBudget } from "../../../../../src/server/listener/request-budget.js";
-import { SocketServer } from "../../../../../src/server/listener/socket-server.js";
-import type { SessionCall } from "../../../../../src/server/security/session-call.js";
-import { guardsFixture, MESSAGES } from "../../../../server/listener/guards-fixture.js";
-import { TestNetwork } from "../../../../simulation/network/test-network.js";
-import { immediateLane } from "../../../../support/immediate-lane.js";
-import { recordingLogger } from "../../../../support/recording-logger.js";
-import { RemotingClient, type RemotingOptions } from "../../support/remoting-client.js";
+import type { Answer, Command } from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import type { HandlerRow, Peer, RemotingEdge } from "../../../../../src/protocols/rocketmq/listener/remoting/edge.ts";
+import { handlers as served } from "../../../../../src/protocols/rocketmq/listener/remoting/handlers.ts";
+import { Reports } from "../../../../../src/protocols/rocketmq/listener/remoting/reports.ts";
+import { Session } from "../../../../../src/protocols/rocketmq/listener/remoting/session.ts";
+import type { ClientGuards } from "../../../../../src/server/listener/client-guards.ts";
+import { ClientSession } from "../../../../../src/server/listener/client-session.ts";
+import type { ListenerLimits } from "../../../../../src/server/listener/listener-limits.ts";
+import { RequestBudget } from "../../../../../src/server/listener/request-budget.ts";
+import { SocketServer } from "../../../../../src/server/listener/socket-server.ts";
+import type { SessionCall } from "../../../../../src/server/security/session-call.ts";
+import { guardsFixture, MESSAGES } from "../../../../server/listener/guards-fixture.ts";
+import { TestNetwork } from "../../../../simulation/network/test-network.ts";
+import { immediateLane } from "../../../../support/immediate-lane.ts";
+import { recordingLogger } from "../../../../support/recording-logger.ts";
+import { RemotingClient, type RemotingOptions } from "../../support/remoting-client.ts";
 
 /** The codes of the scene's handlers. All but ECHO wait for the test. */
 export const Code = { ECHO: 1, WAIT: 2, POLL: 3, SILENT: 4, SEND_BACK: 36, SEND: 310 } as const;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuireError } from "../../../../../src/base/errors.js";
-import { KIB, MIB } from "../../../../../src/base/limits.js";
-import { newAccessKey } from "../../../../../src/server/security/logins/api-token.js";
-import { ConnectionClosed } from "../../support/remoting-client.js";
-import { frameBytes, framed, signedFields } from "../../support/remoting-frames.js";
-import { Code, connectionScene } from "./connection-scene.js";
+import { QuireError } from "../../../../../src/base/errors.ts";
+import { KIB, MIB } from "../../../../../src/base/limits.ts";
+import { newAccessKey } from "../../../../../src/server/security/logins/api-token.ts";
+import { ConnectionClosed } from "../../support/remoting-client.ts";
+import { frameBytes, framed, signedFields } from "../../support/remoting-frames.ts";
+import { Code, connectionScene } from "./connection-scene.ts";
 
 const LARGE = Buffer.alloc(100 * KIB);
 const FRAME = { opaque: 1, flag: 0, version: 1, remark: "", fields: {}, body: Buffer.alloc(0), isBinary: false };

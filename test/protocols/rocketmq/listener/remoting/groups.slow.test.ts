@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { KIB } from "../../../../../src/base/limits.js";
-import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { mirrorOf } from "../../../../tools/mirror/queue-mirror-scene.js";
-import { type ConsumerOptions, consumerData, GroupConsumer } from "../../support/group-consumer.js";
-import type { RemotingOptions } from "../../support/remoting-client.js";
-import { startRocketmqCluster } from "../../support/rocketmq-cluster.js";
+import { KIB } from "../../../../../src/base/limits.ts";
+import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { mirrorOf } from "../../../../tools/mirror/queue-mirror-scene.ts";
+import { type ConsumerOptions, consumerData, GroupConsumer } from "../../support/group-consumer.ts";
+import type { RemotingOptions } from "../../support/remoting-client.ts";
+import { startRocketmqCluster } from "../../support/rocketmq-cluster.ts";
 
 const { NO_PERMISSION, INVALID_PARAMETER, SUCCESS } = ResponseCode;
 

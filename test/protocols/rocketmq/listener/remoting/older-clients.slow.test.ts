@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { resolve } from "../../../../../src/node/settings.js";
-import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { hostOf } from "../../../../../src/testing/broker-configs.js";
-import { RemotingClient } from "../../support/remoting-client.js";
-import { pullFrom, sendBack, subscribe } from "../../support/remoting-pulls.js";
-import { startRocketmqCluster } from "../../support/rocketmq-cluster.js";
+import { resolve } from "../../../../../src/node/settings.ts";
+import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { hostOf } from "../../../../../src/testing/broker-configs.ts";
+import { RemotingClient } from "../../support/remoting-client.ts";
+import { pullFrom, sendBack, subscribe } from "../../support/remoting-pulls.ts";
+import { startRocketmqCluster } from "../../support/rocketmq-cluster.ts";
 
 const { SUCCESS } = ResponseCode;
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { MIB } from "../../../../../src/base/limits.js";
-import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { parseProperties } from "../../../../../src/protocols/rocketmq/listener/remoting/properties.js";
-import { type RemotingClient, sendFields } from "../../support/remoting-client.js";
-import { pullFrom } from "../../support/remoting-pulls.js";
-import { startRocketmqCluster } from "../../support/rocketmq-cluster.js";
+import { MIB } from "../../../../../src/base/limits.ts";
+import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { parseProperties } from "../../../../../src/protocols/rocketmq/listener/remoting/properties.ts";
+import { type RemotingClient, sendFields } from "../../support/remoting-client.ts";
+import { pullFrom } from "../../support/remoting-pulls.ts";
+import { startRocketmqCluster } from "../../support/rocketmq-cluster.ts";
 
 const { SUCCESS, NO_PERMISSION, MESSAGE_ILLEGAL } = ResponseCode;
 

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { deflateSync } from "node:zlib";
-import { MIB } from "../../../../../src/base/limits.js";
-import { protoTimeOf } from "../../../../../src/protocols/rocketmq/listener/messages.js";
-import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { placeOf } from "../../../../../src/protocols/rocketmq/listener/remoting/position.js";
-import { loadCodec } from "../../../../../src/wire/compression/codecs.js";
-import { sendFields } from "../../support/remoting-client.js";
-import { batchBody, type RawFrame } from "../../support/remoting-frames.js";
-import { startRocketmqCluster } from "../../support/rocketmq-cluster.js";
+import { MIB } from "../../../../../src/base/limits.ts";
+import { protoTimeOf } from "../../../../../src/protocols/rocketmq/listener/messages.ts";
+import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { placeOf } from "../../../../../src/protocols/rocketmq/listener/remoting/position.ts";
+import { loadCodec } from "../../../../../src/wire/compression/codecs.ts";
+import { sendFields } from "../../support/remoting-client.ts";
+import { batchBody, type RawFrame } from "../../support/remoting-frames.ts";
+import { startRocketmqCluster } from "../../support/rocketmq-cluster.ts";
 
 let mq: Awaited<ReturnType<typeof startRocketmqCluster>>;
 before(async () => {

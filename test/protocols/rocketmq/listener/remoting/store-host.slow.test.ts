@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { resolveStoreHost } from "../../../../../src/protocols/rocketmq/listener/remoting/store-host.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
-import { InProcessCluster } from "../../../../support/in-process-cluster.js";
-import { until } from "../../../../support/until.js";
-import { pullFrom, remotingOverTcp } from "../../support/remoting-pulls.js";
+import { resolveStoreHost } from "../../../../../src/protocols/rocketmq/listener/remoting/store-host.ts";
+import { FakeClock } from "../../../../support/fake-clock.ts";
+import { InProcessCluster } from "../../../../support/in-process-cluster.ts";
+import { until } from "../../../../support/until.ts";
+import { pullFrom, remotingOverTcp } from "../../support/remoting-pulls.ts";
 
 test("the store host follows the advertised name, but not a failed lookup or a loopback address", async () => {
   const [clock, storeHost, stop] = [new FakeClock(), Buffer.alloc(8), new AbortController()];

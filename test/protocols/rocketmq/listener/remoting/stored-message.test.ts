@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MIB } from "../../../../../src/base/limits.js";
-import { RocketmqHeader } from "../../../../../src/protocols/rocketmq/listener/headers.js";
-import { messageOf } from "../../../../../src/protocols/rocketmq/listener/message-record.js";
-import { deadLetterTopicOf as grpcDeadLetterTopicOf } from "../../../../../src/protocols/rocketmq/listener/names.js";
-import type { ReadRecord } from "../../../../../src/protocols/rocketmq/listener/record-headers.js";
-import { groupOfRetryTopic, topicOf } from "../../../../../src/protocols/rocketmq/listener/remoting/names.js";
-import { placeOf, positionOf } from "../../../../../src/protocols/rocketmq/listener/remoting/position.js";
-import { recordOf } from "../../../../../src/protocols/rocketmq/listener/remoting/sent-message.js";
+import { MIB } from "../../../../../src/base/limits.ts";
+import { RocketmqHeader } from "../../../../../src/protocols/rocketmq/listener/headers.ts";
+import { messageOf } from "../../../../../src/protocols/rocketmq/listener/message-record.ts";
+import { deadLetterTopicOf as grpcDeadLetterTopicOf } from "../../../../../src/protocols/rocketmq/listener/names.ts";
+import type { ReadRecord } from "../../../../../src/protocols/rocketmq/listener/record-headers.ts";
+import { groupOfRetryTopic, topicOf } from "../../../../../src/protocols/rocketmq/listener/remoting/names.ts";
+import { placeOf, positionOf } from "../../../../../src/protocols/rocketmq/listener/remoting/position.ts";
+import { recordOf } from "../../../../../src/protocols/rocketmq/listener/remoting/sent-message.ts";
 import {
   type StoredAt,
   storedMessage,
-} from "../../../../../src/protocols/rocketmq/listener/remoting/stored-message.js";
-import * as fc from "../../../../support/fast-check.js";
-import { parseMessages } from "../../support/remoting-frames.js";
+} from "../../../../../src/protocols/rocketmq/listener/remoting/stored-message.ts";
+import * as fc from "../../../../support/fast-check.ts";
+import { parseMessages } from "../../support/remoting-frames.ts";
 
 const AT = {
   topic: "t",

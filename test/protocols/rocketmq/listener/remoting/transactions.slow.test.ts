@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, suite, test } from "node:test";
-import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { halfProducer, sortedValues } from "../../support/half-producer.js";
-import type { RemotingClient } from "../../support/remoting-client.js";
-import { parseMessages, type Texts } from "../../support/remoting-frames.js";
-import { startRocketmqCluster } from "../../support/rocketmq-cluster.js";
+import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { halfProducer, sortedValues } from "../../support/half-producer.ts";
+import type { RemotingClient } from "../../support/remoting-client.ts";
+import { parseMessages, type Texts } from "../../support/remoting-frames.ts";
+import { startRocketmqCluster } from "../../support/rocketmq-cluster.ts";
 
 const [UNKNOWN, COMMIT, ROLLBACK] = [0, 8, 12];
 

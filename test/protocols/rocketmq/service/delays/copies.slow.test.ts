@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { stateKinds } from "../../../../../src/installed/state-kinds.js";
-import { createBackup } from "../../../../../src/tools/backup/create-backup.js";
-import { Destination } from "../../../../../src/tools/backup/destination.js";
-import { planRestore } from "../../../../../src/tools/backup/restore-plan.js";
-import { pointAt } from "../../../../../src/tools/backup/restore-point.js";
-import { runRestore } from "../../../../../src/tools/backup/run-restore.js";
-import { exportCluster, exportText } from "../../../../../src/tools/cluster-file/export-cluster.js";
-import { promote } from "../../../../../src/tools/mirror/promote.js";
-import { MemoryStore } from "../../../../core/object-store/memory-store.js";
-import { mirrorOf } from "../../../../tools/mirror/queue-mirror-scene.js";
-import { delayProducer, startDelayStage } from "./delay-stage.js";
+import { stateKinds } from "../../../../../src/installed/state-kinds.ts";
+import { createBackup } from "../../../../../src/tools/backup/create-backup.ts";
+import { Destination } from "../../../../../src/tools/backup/destination.ts";
+import { planRestore } from "../../../../../src/tools/backup/restore-plan.ts";
+import { pointAt } from "../../../../../src/tools/backup/restore-point.ts";
+import { runRestore } from "../../../../../src/tools/backup/run-restore.ts";
+import { exportCluster, exportText } from "../../../../../src/tools/cluster-file/export-cluster.ts";
+import { promote } from "../../../../../src/tools/mirror/promote.ts";
+import { MemoryStore } from "../../../../core/object-store/memory-store.ts";
+import { mirrorOf } from "../../../../tools/mirror/queue-mirror-scene.ts";
+import { delayProducer, startDelayStage } from "./delay-stage.ts";
 
 const { signal } = new AbortController();
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import type { CreateTopicOptions, Quire } from "../../../../../src/client/index.js";
-import { RequestCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import type { RemotingClient } from "../../support/remoting-client.js";
-import type { Texts } from "../../support/remoting-frames.js";
-import { startRocketmqCluster } from "../../support/rocketmq-cluster.js";
+import type { CreateTopicOptions, Quire } from "../../../../../src/client/index.ts";
+import { RequestCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import type { RemotingClient } from "../../support/remoting-client.ts";
+import type { Texts } from "../../support/remoting-frames.ts";
+import { startRocketmqCluster } from "../../support/rocketmq-cluster.ts";
 
 /** Sends numbers. The same number with the same properties is a retry. */
 export function delayProducer(client: RemotingClient, topic: string) {

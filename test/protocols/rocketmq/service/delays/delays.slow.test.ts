@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB } from "../../../../../src/base/limits.js";
-import { protoTimeOf } from "../../../../../src/protocols/rocketmq/listener/messages.js";
-import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { numbers } from "../../../../simulation/scenarios/scenario.js";
-import { consumerData } from "../../support/group-consumer.js";
-import { delayProducer, recordsOf, startDelayStage } from "./delay-stage.js";
+import { KIB } from "../../../../../src/base/limits.ts";
+import { protoTimeOf } from "../../../../../src/protocols/rocketmq/listener/messages.ts";
+import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { numbers } from "../../../../simulation/scenarios/scenario.ts";
+import { consumerData } from "../../support/group-consumer.ts";
+import { delayProducer, recordsOf, startDelayStage } from "./delay-stage.ts";
 
 test("levels and timers deliver at their time, in the chosen queue, with RocketMQ's precedence", async () => {
   await using mq = await startDelayStage({ partitions: 2 }, { rocketmq: { delayLevels: "10s 1m" } });

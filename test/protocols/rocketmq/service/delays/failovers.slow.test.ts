@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { companionOf } from "../../../../../src/base/topics/companion-topic.js";
-import { QueuePartition } from "../../../../../src/core/broker/queues/leader/queue-partition.js";
-import { Companions } from "../../../../../src/protocols/rocketmq/service/delays/companions.js";
-import { appendLater } from "../../../../../src/protocols/rocketmq/service/delays/hold.js";
-import type { RocketmqRouting } from "../../../../../src/protocols/rocketmq/service/rocketmq-routing.js";
-import { ownSessionCall } from "../../../../../src/server/routing/streams/own-session-call.js";
-import type { SimBroker } from "../../../../simulation/run/sim-broker.js";
-import { numbers, Scenario, SECOND_MS } from "../../../../simulation/scenarios/scenario.js";
-import { recordsOf } from "./delay-stage.js";
+import { companionOf } from "../../../../../src/base/topics/companion-topic.ts";
+import { QueuePartition } from "../../../../../src/core/broker/queues/leader/queue-partition.ts";
+import { Companions } from "../../../../../src/protocols/rocketmq/service/delays/companions.ts";
+import { appendLater } from "../../../../../src/protocols/rocketmq/service/delays/hold.ts";
+import type { RocketmqRouting } from "../../../../../src/protocols/rocketmq/service/rocketmq-routing.ts";
+import { ownSessionCall } from "../../../../../src/server/routing/streams/own-session-call.ts";
+import type { SimBroker } from "../../../../simulation/run/sim-broker.ts";
+import { numbers, Scenario, SECOND_MS } from "../../../../simulation/scenarios/scenario.ts";
+import { recordsOf } from "./delay-stage.ts";
 
 /** The brokers of these tests have no RocketMQ port. Each value goes to the partition `value % partitions`. */
 function hold(broker: SimBroker | undefined, topic: string, values: readonly number[], dueMs: number, partitions = 1) {

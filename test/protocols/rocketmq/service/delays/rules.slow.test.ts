@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AccessRule } from "../../../../../src/base/access/access.js";
-import { ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { numbers } from "../../../../simulation/scenarios/scenario.js";
-import { delayProducer, recordsOf, startDelayStage } from "./delay-stage.js";
+import type { AccessRule } from "../../../../../src/base/access/access.ts";
+import { ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { numbers } from "../../../../simulation/scenarios/scenario.ts";
+import { delayProducer, recordsOf, startDelayStage } from "./delay-stage.ts";
 
 const DENIED = { reason: "PERMISSION_DENIED" };
 const COMPANION = "orders.quire-delayed";

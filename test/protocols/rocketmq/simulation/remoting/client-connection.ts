@@ -1,7 +1,7 @@
 /** A connection of a simulated client. The numbers of its requests belong to the process, as in Java. */
-import type { Fields } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import type { ByteSocket } from "../../../../../src/server/listener/socket-port.js";
-import { frameBytes, parseFrame, type RawFrame } from "../../support/remoting-frames.js";
+import type { Fields } from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import type { ByteSocket } from "../../../../../src/server/listener/socket-port.ts";
+import { frameBytes, parseFrame, type RawFrame } from "../../support/remoting-frames.ts";
 
 export interface Request {
   readonly code: number;

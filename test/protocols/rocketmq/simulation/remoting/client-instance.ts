@@ -1,8 +1,8 @@
-import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import type { RawFrame } from "../../support/remoting-frames.js";
-import { ClientConnection, type Request } from "./client-connection.js";
-import type { RemotingLife } from "./remoting-life.js";
-import { JAVA } from "./remoting-plan.js";
+import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import type { RawFrame } from "../../support/remoting-frames.ts";
+import { ClientConnection, type Request } from "./client-connection.ts";
+import type { RemotingLife } from "./remoting-life.ts";
+import { JAVA } from "./remoting-plan.ts";
 
 interface InstanceOptions {
   readonly topics: readonly string[];

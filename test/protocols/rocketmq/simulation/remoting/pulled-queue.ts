@@ -2,14 +2,14 @@ import {
   type Fields,
   RequestCode,
   ResponseCode,
-} from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { parseMessages, type RawMessage } from "../../support/remoting-frames.js";
-import type { Sent } from "../rocketmq-history.js";
-import type { ClientConnection } from "./client-connection.js";
-import type { ClientInstance } from "./client-instance.js";
-import type { Lock } from "./remoting-ledger.js";
-import type { RemotingLife } from "./remoting-life.js";
-import { JAVA, RETRIES_MAX, type RemotingGroup } from "./remoting-plan.js";
+} from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { parseMessages, type RawMessage } from "../../support/remoting-frames.ts";
+import type { Sent } from "../rocketmq-history.ts";
+import type { ClientConnection } from "./client-connection.ts";
+import type { ClientInstance } from "./client-instance.ts";
+import type { Lock } from "./remoting-ledger.ts";
+import type { RemotingLife } from "./remoting-life.ts";
+import { JAVA, RETRIES_MAX, type RemotingGroup } from "./remoting-plan.ts";
 
 export interface QueueName {
   readonly topic: string;

@@ -1,31 +1,31 @@
-import { bytes } from "../../../../../src/client/index.js";
-import { findState, PartitionState } from "../../../../../src/core/broker/partition/partition-state.js";
-import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
-import { deadLetterTopicOf } from "../../../../../src/protocols/rocketmq/listener/remoting/names.js";
-import { ROCKETMQ_REMOTING } from "../../../../../src/protocols/rocketmq/model/rocketmq-settings.js";
-import { HalfState } from "../../../../../src/protocols/rocketmq/state/half-state.js";
-import { type Complain, Violation } from "../../../../simulation/checkers/violation.js";
-import { moveLeader } from "../../../../simulation/run/move-leader.js";
-import { slackMsOf } from "../../../../simulation/run/plan.js";
-import { ignoreRefusal } from "../../../../simulation/run/queues/sim-worker.js";
-import type { SimBroker } from "../../../../simulation/run/sim-broker.js";
-import { type ClientLife, SimClient, type SocketLife, timingOptions } from "../../../../simulation/run/sim-client.js";
+import { bytes } from "../../../../../src/client/index.ts";
+import { findState, PartitionState } from "../../../../../src/core/broker/partition/partition-state.ts";
+import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.ts";
+import { deadLetterTopicOf } from "../../../../../src/protocols/rocketmq/listener/remoting/names.ts";
+import { ROCKETMQ_REMOTING } from "../../../../../src/protocols/rocketmq/model/rocketmq-settings.ts";
+import { HalfState } from "../../../../../src/protocols/rocketmq/state/half-state.ts";
+import { type Complain, Violation } from "../../../../simulation/checkers/violation.ts";
+import { moveLeader } from "../../../../simulation/run/move-leader.ts";
+import { slackMsOf } from "../../../../simulation/run/plan.ts";
+import { ignoreRefusal } from "../../../../simulation/run/queues/sim-worker.ts";
+import type { SimBroker } from "../../../../simulation/run/sim-broker.ts";
+import { type ClientLife, SimClient, type SocketLife, timingOptions } from "../../../../simulation/run/sim-client.ts";
 import {
   coreOf,
   type Ending,
   type Goal,
   type ProtocolClients,
   type Surroundings,
-} from "../../../../simulation/run/simulated-protocol.js";
-import { type StateOf, stateComparer } from "../../../../simulation/run/state-comparer.js";
-import type { Tally } from "../../../../simulation/run/tally.js";
-import { stateOf } from "../broker-states.js";
-import { RETRY_MS } from "../rocketmq-life.js";
-import { consume } from "./remoting-consumer.js";
-import { RemotingLedger } from "./remoting-ledger.js";
-import type { RemotingLife, RemotingRun } from "./remoting-life.js";
-import { GROUPS, type RemotingPlan, scaleBrokerTimes, TOPIC } from "./remoting-plan.js";
-import { produce } from "./remoting-producer.js";
+} from "../../../../simulation/run/simulated-protocol.ts";
+import { type StateOf, stateComparer } from "../../../../simulation/run/state-comparer.ts";
+import type { Tally } from "../../../../simulation/run/tally.ts";
+import { stateOf } from "../broker-states.ts";
+import { RETRY_MS } from "../rocketmq-life.ts";
+import { consume } from "./remoting-consumer.ts";
+import { RemotingLedger } from "./remoting-ledger.ts";
+import type { RemotingLife, RemotingRun } from "./remoting-life.ts";
+import { GROUPS, type RemotingPlan, scaleBrokerTimes, TOPIC } from "./remoting-plan.ts";
+import { produce } from "./remoting-producer.ts";
 
 interface RemotingClientsOptions extends Surroundings {
   readonly plan: RemotingPlan;

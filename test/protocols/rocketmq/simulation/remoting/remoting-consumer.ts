@@ -1,12 +1,12 @@
-import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { BROKER_NAME } from "../../../../../src/protocols/rocketmq/listener/remoting/names.js";
-import { EPOCH_MS } from "../../../../../src/testing/kernel/machine.js";
-import { RETRY_MS } from "../rocketmq-life.js";
-import type { Request } from "./client-connection.js";
-import { ClientInstance } from "./client-instance.js";
-import { type OffsetFile, PulledQueue, type QueueName } from "./pulled-queue.js";
-import type { RemotingLife } from "./remoting-life.js";
-import { JAVA, type RemotingGroup } from "./remoting-plan.js";
+import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { BROKER_NAME } from "../../../../../src/protocols/rocketmq/listener/remoting/names.ts";
+import { EPOCH_MS } from "../../../../../src/testing/kernel/machine.ts";
+import { RETRY_MS } from "../rocketmq-life.ts";
+import type { Request } from "./client-connection.ts";
+import { ClientInstance } from "./client-instance.ts";
+import { type OffsetFile, PulledQueue, type QueueName } from "./pulled-queue.ts";
+import type { RemotingLife } from "./remoting-life.ts";
+import { JAVA, type RemotingGroup } from "./remoting-plan.ts";
 
 /** Runs one consumer after the other, each until its graceful shutdown. */
 export async function consume(life: RemotingLife, group: RemotingGroup, file?: OffsetFile): Promise<void> {

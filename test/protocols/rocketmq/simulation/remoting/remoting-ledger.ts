@@ -1,8 +1,8 @@
-import type { Complain } from "../../../../simulation/checkers/violation.js";
-import type { RawMessage } from "../../support/remoting-frames.js";
-import type { Sent } from "../rocketmq-history.js";
-import { RocketmqLedger } from "../rocketmq-ledger.js";
-import { GROUPS, LEVEL_MS, RETRIES_MAX, type RemotingGroup } from "./remoting-plan.js";
+import type { Complain } from "../../../../simulation/checkers/violation.ts";
+import type { RawMessage } from "../../support/remoting-frames.ts";
+import type { Sent } from "../rocketmq-history.ts";
+import { RocketmqLedger } from "../rocketmq-ledger.ts";
+import { GROUPS, LEVEL_MS, RETRIES_MAX, type RemotingGroup } from "./remoting-plan.ts";
 
 interface LedgerOptions {
   readonly now: () => number;

@@ -1,8 +1,8 @@
-import type { RandomStream } from "../../../../../src/testing/kernel/random-stream.js";
-import type { SocketLife } from "../../../../simulation/run/sim-client.js";
-import type { RocketmqRun } from "../rocketmq-life.js";
-import type { RemotingLedger } from "./remoting-ledger.js";
-import type { RemotingPlan } from "./remoting-plan.js";
+import type { RandomStream } from "../../../../../src/testing/kernel/random-stream.ts";
+import type { SocketLife } from "../../../../simulation/run/sim-client.ts";
+import type { RocketmqRun } from "../rocketmq-life.ts";
+import type { RemotingLedger } from "./remoting-ledger.ts";
+import type { RemotingPlan } from "./remoting-plan.ts";
 
 /** What a client needs of its run. */
 export interface ClientRun extends Pick<RocketmqRun, "phase"> {

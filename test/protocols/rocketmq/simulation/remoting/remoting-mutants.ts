@@ -1,13 +1,13 @@
-import { inMix, leftTo, type Mutant, mutantsOf } from "../../../../simulation/mutants/mutant.js";
+import { inMix, leftTo, type Mutant, mutantsOf } from "../../../../simulation/mutants/mutant.ts";
 
 const mutant = mutantsOf("rocketmq");
 
-const DRAFT = "protocols/rocketmq/service/groups/group-draft.js";
-const COORDINATED = "protocols/rocketmq/service/groups/coordinated-group.js";
+const DRAFT = "protocols/rocketmq/service/groups/group-draft.ts";
+const COORDINATED = "protocols/rocketmq/service/groups/coordinated-group.ts";
 const DELAYS = "protocols/rocketmq/service/delays/";
 const CONSUME = "protocols/rocketmq/listener/remoting/consume/";
-const ANCESTORS = `${CONSUME}await-ancestors.js`;
-const TRANSACTIONS = "protocols/rocketmq/listener/remoting/transactions.js";
+const ANCESTORS = `${CONSUME}await-ancestors.ts`;
+const TRANSACTIONS = "protocols/rocketmq/listener/remoting/transactions.ts";
 const TRANSACTION_TESTS = "test/protocols/rocketmq/listener/remoting/transactions.slow.test.ts";
 
 /** Mistakes in the Remoting listener, and in the services that it uses. Only even seeds find them. */
@@ -24,22 +24,22 @@ export const remotingMutants: readonly Mutant[] = [
   ]),
   mutant("a Remoting lock ends with the connection of its member", [DRAFT, "locking.has(memberId)", "false"]),
   mutant("a delayed Remoting message is appended without finishing its job", [
-    `${DELAYS}move-lease.js`,
+    `${DELAYS}move-lease.ts`,
     "{ offsets: [], jobs }",
     "{ offsets: [], jobs: [] }",
   ]),
   mutant("the time of a delayed Remoting message is rounded down to seconds", [
-    `${DELAYS}hold.js`,
+    `${DELAYS}hold.ts`,
     "Math.ceil(dueMs)",
     "Math.floor(dueMs / 1000) * 1000",
   ]),
   mutant("a repeated Remoting pull skips the messages of its lost answer", [
-    `${CONSUME}queue-cursor.js`,
+    `${CONSUME}queue-cursor.ts`,
     "offset >= this.#takenTo",
     "true",
   ]),
   mutant("a full Remoting pull skips to the end of its queue", [
-    `${CONSUME}pull.js`,
+    `${CONSUME}pull.ts`,
     "answerOf(ResponseCode.SUCCESS, cursor.position, cursor, messages)",
     "answerOf(ResponseCode.SUCCESS, cursor.latest, cursor, messages)",
   ]),
@@ -50,7 +50,7 @@ export const remotingMutants: readonly Mutant[] = [
   ]),
   mutant("an unknown outcome commits a Remoting transaction", [TRANSACTIONS, "OUTCOMES[type]", "OUTCOMES[type || 8]"]),
   mutant("any Remoting client is asked about a transaction", [
-    "protocols/rocketmq/listener/remoting/producers.js",
+    "protocols/rocketmq/listener/remoting/producers.ts",
     "this.groups.has(producerGroup)",
     "true",
   ]),

@@ -1,9 +1,9 @@
-import { pullLimits } from "../../../../../src/protocols/rocketmq/listener/remoting/consume/pull-limits.js";
-import { groupLimits } from "../../../../../src/protocols/rocketmq/service/groups/group-limits.js";
-import type { RandomStream } from "../../../../../src/testing/kernel/random-stream.js";
-import type { Plan } from "../../../../simulation/run/plan.js";
-import type { Sent } from "../rocketmq-history.js";
-import { ROCKETMQ_FLAGS, type RocketmqPlan, withRocketmq } from "../rocketmq-plan.js";
+import { pullLimits } from "../../../../../src/protocols/rocketmq/listener/remoting/consume/pull-limits.ts";
+import { groupLimits } from "../../../../../src/protocols/rocketmq/service/groups/group-limits.ts";
+import type { RandomStream } from "../../../../../src/testing/kernel/random-stream.ts";
+import type { Plan } from "../../../../simulation/run/plan.ts";
+import type { Sent } from "../rocketmq-history.ts";
+import { ROCKETMQ_FLAGS, type RocketmqPlan, withRocketmq } from "../rocketmq-plan.ts";
 
 export interface RemotingGroup {
   readonly name: string;

@@ -1,13 +1,13 @@
-import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { EPOCH_MS } from "../../../../../src/testing/kernel/machine.js";
-import { parseMessages, propertiesText, type RawFrame } from "../../support/remoting-frames.js";
-import type { Sent } from "../rocketmq-history.js";
-import { RETRY_MS } from "../rocketmq-life.js";
-import { TAGS } from "../rocketmq-plan.js";
-import type { Request } from "./client-connection.js";
-import { ClientInstance } from "./client-instance.js";
-import type { RemotingLife, RemotingRun } from "./remoting-life.js";
-import { LEVEL_MS, PRODUCER_GROUP, TOPIC } from "./remoting-plan.js";
+import { RequestCode, ResponseCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { EPOCH_MS } from "../../../../../src/testing/kernel/machine.ts";
+import { parseMessages, propertiesText, type RawFrame } from "../../support/remoting-frames.ts";
+import type { Sent } from "../rocketmq-history.ts";
+import { RETRY_MS } from "../rocketmq-life.ts";
+import { TAGS } from "../rocketmq-plan.ts";
+import type { Request } from "./client-connection.ts";
+import { ClientInstance } from "./client-instance.ts";
+import type { RemotingLife, RemotingRun } from "./remoting-life.ts";
+import { LEVEL_MS, PRODUCER_GROUP, TOPIC } from "./remoting-plan.ts";
 
 const KINDS = ["plain", "plain", "level", "timer", "transaction"] as const;
 type Kind = (typeof KINDS)[number];

@@ -1,12 +1,12 @@
 /** Request and reply on the shared topic. The requester and the replier mostly use different brokers. */
-import { RequestCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { BROKER_NAME } from "../../../../../src/protocols/rocketmq/listener/remoting/names.js";
-import { EPOCH_MS } from "../../../../../src/testing/kernel/machine.js";
-import { type Cast, newKey, pace, type SocketRoleLife, type Stage } from "../../../../simulation/run/stage/stage.js";
-import { propertiesText } from "../../support/remoting-frames.js";
-import { tagOf } from "../shared-topic.js";
-import { ClientInstance } from "./client-instance.js";
-import { lifeOf, SharedMessages } from "./shared-topic.js";
+import { RequestCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { BROKER_NAME } from "../../../../../src/protocols/rocketmq/listener/remoting/names.ts";
+import { EPOCH_MS } from "../../../../../src/testing/kernel/machine.ts";
+import { type Cast, newKey, pace, type SocketRoleLife, type Stage } from "../../../../simulation/run/stage/stage.ts";
+import { propertiesText } from "../../support/remoting-frames.ts";
+import { tagOf } from "../shared-topic.ts";
+import { ClientInstance } from "./client-instance.ts";
+import { lifeOf, SharedMessages } from "./shared-topic.ts";
 
 export const REQUESTS = "remoting: requests";
 export const REPLIES = "remoting: replies";

@@ -1,9 +1,9 @@
 /** The Remoting clients of the shared topic in a mixed run. */
-import { RequestCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { ROCKETMQ_REMOTING } from "../../../../../src/protocols/rocketmq/model/rocketmq-settings.js";
-import { EPOCH_MS } from "../../../../../src/testing/kernel/machine.js";
-import type { Reading } from "../../../../simulation/checkers/ledger/reading.js";
-import type { FeatureContext } from "../../../../simulation/run/mix/feature.js";
+import { RequestCode } from "../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { ROCKETMQ_REMOTING } from "../../../../../src/protocols/rocketmq/model/rocketmq-settings.ts";
+import { EPOCH_MS } from "../../../../../src/testing/kernel/machine.ts";
+import type { Reading } from "../../../../simulation/checkers/ledger/reading.ts";
+import type { FeatureContext } from "../../../../simulation/run/mix/feature.ts";
 import {
   type Cast,
   complainOf,
@@ -14,16 +14,16 @@ import {
   type Role,
   type SocketRoleLife,
   type Stage,
-} from "../../../../simulation/run/stage/stage.js";
-import { propertiesText, type RawMessage } from "../../support/remoting-frames.js";
-import type { Sent } from "../rocketmq-history.js";
-import { drawFilter, tagOf } from "../shared-topic.js";
-import { ClientInstance } from "./client-instance.js";
-import type { OffsetFile } from "./pulled-queue.js";
-import { Consumer, consume } from "./remoting-consumer.js";
-import { RemotingLedger } from "./remoting-ledger.js";
-import type { RemotingLife } from "./remoting-life.js";
-import { LEVEL_MS, RETRIES_MAX, type RemotingGroup, scaleBrokerTimes } from "./remoting-plan.js";
+} from "../../../../simulation/run/stage/stage.ts";
+import { propertiesText, type RawMessage } from "../../support/remoting-frames.ts";
+import type { Sent } from "../rocketmq-history.ts";
+import { drawFilter, tagOf } from "../shared-topic.ts";
+import { ClientInstance } from "./client-instance.ts";
+import type { OffsetFile } from "./pulled-queue.ts";
+import { Consumer, consume } from "./remoting-consumer.ts";
+import { RemotingLedger } from "./remoting-ledger.ts";
+import type { RemotingLife } from "./remoting-life.ts";
+import { LEVEL_MS, RETRIES_MAX, type RemotingGroup, scaleBrokerTimes } from "./remoting-plan.ts";
 
 /** Leaves the checks of messages to the ledger of the shared topic. The locks are still checked. */
 export class SharedMessages extends RemotingLedger {

@@ -1,19 +1,19 @@
-import { onQueue } from "../../../../../base/access/scoped-rule-names.js";
-import { assert } from "../../../../../base/assert.js";
-import type { QuireError } from "../../../../../base/errors.js";
-import { amqpLimits } from "../../../model/amqp-limits.js";
-import { describeObject, preconditionFailed } from "../../../model/amqp-refusals.js";
-import { type FieldTable, fieldOf, integerOf } from "../../../model/field-table.js";
-import { pack, unpack } from "../../../model/packed.js";
-import { tableBytes } from "../../../model/table-codec.js";
-import { jsonOfTable } from "../../../model/table-json.js";
-import type { AmqpQueue, Delivery, QueueConsumer, Subscription } from "../../../service/amqp-queue.js";
-import type { ListedConsumer } from "../../../service/listed-consumers.js";
-import type { Method } from "../../codec/methods.js";
-import type { ChannelPort } from "../channel-port.js";
-import type { Deliveries } from "./deliveries.js";
-import type { Origin } from "./settlements.js";
-import type { SharedPrefetch, Sharer } from "./shared-prefetch.js";
+import { onQueue } from "../../../../../base/access/scoped-rule-names.ts";
+import { assert } from "../../../../../base/assert.ts";
+import type { QuireError } from "../../../../../base/errors.ts";
+import { amqpLimits } from "../../../model/amqp-limits.ts";
+import { describeObject, preconditionFailed } from "../../../model/amqp-refusals.ts";
+import { type FieldTable, fieldOf, integerOf } from "../../../model/field-table.ts";
+import { pack, unpack } from "../../../model/packed.ts";
+import { tableBytes } from "../../../model/table-codec.ts";
+import { jsonOfTable } from "../../../model/table-json.ts";
+import type { AmqpQueue, Delivery, QueueConsumer, Subscription } from "../../../service/amqp-queue.ts";
+import type { ListedConsumer } from "../../../service/listed-consumers.ts";
+import type { Method } from "../../codec/methods.ts";
+import type { ChannelPort } from "../channel-port.ts";
+import type { Deliveries } from "./deliveries.ts";
+import type { Origin } from "./settlements.ts";
+import type { SharedPrefetch, Sharer } from "./shared-prefetch.ts";
 
 /** The state that the consumers of a channel share. */
 export interface ConsumerHost {

@@ -1,10 +1,10 @@
-import type { AmqpMessage } from "../../../model/message.js";
-import type { Delivery, Disposition } from "../../../service/amqp-queue.js";
-import type { ChannelPort, TakenSettlements } from "../channel-port.js";
-import { fitHeaders } from "./fit-headers.js";
-import { OverdueWatch } from "./overdue-watch.js";
-import { type Origin, Settlements } from "./settlements.js";
-import { type Held, Unacknowledged } from "./unacknowledged.js";
+import type { AmqpMessage } from "../../../model/message.ts";
+import type { Delivery, Disposition } from "../../../service/amqp-queue.ts";
+import type { ChannelPort, TakenSettlements } from "../channel-port.ts";
+import { fitHeaders } from "./fit-headers.ts";
+import { OverdueWatch } from "./overdue-watch.ts";
+import { type Origin, Settlements } from "./settlements.ts";
+import { type Held, Unacknowledged } from "./unacknowledged.ts";
 
 /** How a message reaches the client: with `basic.deliver`, or with `basic.get-ok`. */
 export type Envelope = { readonly consumerTag: string } | { readonly messageCount: number };

@@ -1,7 +1,7 @@
-import { type Field, longField } from "../../../model/field-table.js";
-import type { AmqpMessage } from "../../../model/message.js";
-import { headerFrameBytes } from "../../../model/message-bytes.js";
-import { tableBytes } from "../../../model/table-codec.js";
+import { type Field, longField } from "../../../model/field-table.ts";
+import type { AmqpMessage } from "../../../model/message.ts";
+import { headerFrameBytes } from "../../../model/message-bytes.ts";
+import { tableBytes } from "../../../model/table-codec.ts";
 
 const OMITTED = "quire-omitted-headers";
 const OMITTED_BYTES = tableBytes([[OMITTED, longField(0)]]);

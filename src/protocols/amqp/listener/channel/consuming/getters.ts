@@ -1,9 +1,9 @@
-import { amqpLimits } from "../../../model/amqp-limits.js";
-import { describeObject, preconditionFailed } from "../../../model/amqp-refusals.js";
-import type { AmqpQueue, Getter } from "../../../service/amqp-queue.js";
-import type { ChannelPort } from "../channel-port.js";
-import type { Deliveries } from "./deliveries.js";
-import type { Origin } from "./settlements.js";
+import { amqpLimits } from "../../../model/amqp-limits.ts";
+import { describeObject, preconditionFailed } from "../../../model/amqp-refusals.ts";
+import type { AmqpQueue, Getter } from "../../../service/amqp-queue.ts";
+import type { ChannelPort } from "../channel-port.ts";
+import type { Deliveries } from "./deliveries.ts";
+import type { Origin } from "./settlements.ts";
 
 /** A client that polls this many queues in turn keeps their getters. */
 const KEPT_MAX = 32;

@@ -1,9 +1,9 @@
-import type { Timer } from "../../../../../base/ports.js";
-import { amqpLimits } from "../../../model/amqp-limits.js";
-import { preconditionFailed } from "../../../model/amqp-refusals.js";
-import type { ChannelPort } from "../channel-port.js";
-import type { Origin } from "./settlements.js";
-import type { Unacknowledged } from "./unacknowledged.js";
+import type { Timer } from "../../../../../base/ports.ts";
+import { amqpLimits } from "../../../model/amqp-limits.ts";
+import { preconditionFailed } from "../../../model/amqp-refusals.ts";
+import type { ChannelPort } from "../channel-port.ts";
+import type { Origin } from "./settlements.ts";
+import type { Unacknowledged } from "./unacknowledged.ts";
 
 const CHECK_MS_MIN = 1_000;
 /** A policy may set a timeout for messages that are already delivered. */

@@ -1,5 +1,5 @@
-import type { AmqpQueue, Delivery, DeliverySource, Disposition } from "../../../service/amqp-queue.js";
-import type { Barrier } from "../channel-port.js";
+import type { AmqpQueue, Delivery, DeliverySource, Disposition } from "../../../service/amqp-queue.ts";
+import type { Barrier } from "../channel-port.ts";
 
 /** A consumer or a getter, with the deliveries that the channel holds from it. */
 export interface Origin {

@@ -1,5 +1,5 @@
-import type { Clock, Timer } from "../../../../../base/ports.js";
-import { amqpLimits } from "../../../model/amqp-limits.js";
+import type { Clock, Timer } from "../../../../../base/ports.ts";
+import { amqpLimits } from "../../../model/amqp-limits.ts";
 
 export interface Sharer {
   /** Whether the consumer would accept a delivery, apart from the shared limit. */

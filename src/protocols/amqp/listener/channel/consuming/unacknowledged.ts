@@ -1,7 +1,7 @@
-import { InFlightMap } from "../../../../../base/algorithms/in-flight-map.js";
-import { preconditionFailed } from "../../../model/amqp-refusals.js";
-import type { Delivery } from "../../../service/amqp-queue.js";
-import type { Origin } from "./settlements.js";
+import { InFlightMap } from "../../../../../base/algorithms/in-flight-map.ts";
+import { preconditionFailed } from "../../../model/amqp-refusals.ts";
+import type { Delivery } from "../../../service/amqp-queue.ts";
+import type { Origin } from "./settlements.ts";
 
 export interface Held {
   readonly tag: number;

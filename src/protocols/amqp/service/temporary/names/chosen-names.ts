@@ -1,11 +1,11 @@
-import type { NodeId } from "../../../../../base/ids.js";
-import { notConnected } from "../../../../../base/refusals.js";
-import { Dialer, type GuestLink } from "../relay/dialer.js";
-import type { Claim, ClaimAnswer } from "../relay/notes.js";
-import { notReady, within } from "../retries.js";
-import type { TemporaryParts } from "../temporary-parts.js";
-import { NameGrants } from "./name-grants.js";
-import { NameLeases } from "./name-leases.js";
+import type { NodeId } from "../../../../../base/ids.ts";
+import { notConnected } from "../../../../../base/refusals.ts";
+import { Dialer, type GuestLink } from "../relay/dialer.ts";
+import type { Claim, ClaimAnswer } from "../relay/notes.ts";
+import { notReady, within } from "../retries.ts";
+import type { TemporaryParts } from "../temporary-parts.ts";
+import { NameGrants } from "./name-grants.ts";
+import { NameLeases } from "./name-leases.ts";
 
 /** Connects this broker's leases with the controller, and its grants with the holders. */
 export class ChosenNames {

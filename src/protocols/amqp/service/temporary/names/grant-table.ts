@@ -1,4 +1,4 @@
-import type { Claim, HeldNames } from "../relay/notes.js";
+import type { Claim, HeldNames } from "../relay/notes.ts";
 
 interface Holder {
   readonly names: Set<string>;

@@ -1,11 +1,11 @@
-import { QuireError, toRefusal } from "../../../../../base/errors.js";
-import type { NodeId } from "../../../../../base/ids.js";
-import { temporaryLimits } from "../../../model/amqp-limits.js";
-import type { Claim, ClaimAnswer, HeldNames, Verdict } from "../relay/notes.js";
-import { within } from "../retries.js";
-import type { TemporaryParts } from "../temporary-parts.js";
-import { GrantTable } from "./grant-table.js";
-import { nameOfKey } from "./queue-names.js";
+import { QuireError, toRefusal } from "../../../../../base/errors.ts";
+import type { NodeId } from "../../../../../base/ids.ts";
+import { temporaryLimits } from "../../../model/amqp-limits.ts";
+import type { Claim, ClaimAnswer, HeldNames, Verdict } from "../relay/notes.ts";
+import { within } from "../retries.ts";
+import type { TemporaryParts } from "../temporary-parts.ts";
+import { GrantTable } from "./grant-table.ts";
+import { nameOfKey } from "./queue-names.ts";
 
 /** This broker's state as the controller of one term. */
 class Office {

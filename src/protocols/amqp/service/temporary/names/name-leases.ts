@@ -1,8 +1,8 @@
-import { toRefusal } from "../../../../../base/errors.js";
-import type { Timer } from "../../../../../base/ports.js";
-import { temporaryLimits } from "../../../model/amqp-limits.js";
-import type { Claim, ClaimAnswer, HeldNames, Verdict } from "../relay/notes.js";
-import type { TemporaryParts } from "../temporary-parts.js";
+import { toRefusal } from "../../../../../base/errors.ts";
+import type { Timer } from "../../../../../base/ports.ts";
+import { temporaryLimits } from "../../../model/amqp-limits.ts";
+import type { Claim, ClaimAnswer, HeldNames, Verdict } from "../relay/notes.ts";
+import type { TemporaryParts } from "../temporary-parts.ts";
 
 export interface Lease {
   release(): void;

@@ -3,11 +3,11 @@
  * guess.
  */
 
-import type { NodeId } from "../../../../../base/ids.js";
-import type { Random } from "../../../../../base/ports.js";
-import { SERVER_NAME_PREFIX } from "../../../model/queue-rules.js";
-import type { AmqpName } from "../../../model/topology.js";
-import { REPLY_TO } from "../temporary-port.js";
+import type { NodeId } from "../../../../../base/ids.ts";
+import type { Random } from "../../../../../base/ports.ts";
+import { SERVER_NAME_PREFIX } from "../../../model/queue-rules.ts";
+import type { AmqpName } from "../../../model/topology.ts";
+import { REPLY_TO } from "../temporary-port.ts";
 
 /** Identifies a name in the cluster. */
 export const keyOf = ({ vhost, name }: AmqpName): string => `${vhost.length}:${vhost}${name}`;

@@ -1,6 +1,6 @@
-import { IndexedHeap } from "../../../../../base/algorithms/indexed-heap.js";
-import { consumerPriorityOf } from "../../../model/queue-arguments.js";
-import type { QueueConsumer } from "../../amqp-queue.js";
+import { IndexedHeap } from "../../../../../base/algorithms/indexed-heap.ts";
+import { consumerPriorityOf } from "../../../model/queue-arguments.ts";
+import type { QueueConsumer } from "../../amqp-queue.ts";
 
 export interface Taker {
   readonly consumer: QueueConsumer;

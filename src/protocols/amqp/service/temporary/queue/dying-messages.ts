@@ -1,14 +1,14 @@
-import { Fifo } from "../../../../../base/algorithms/fifo.js";
-import { toRefusal } from "../../../../../base/errors.js";
-import type { Clock } from "../../../../../base/ports.js";
-import { delay } from "../../../../../base/waiting.js";
-import { temporaryLimits } from "../../../model/amqp-limits.js";
-import type { DeathReason } from "../../../model/death-reason.js";
-import type { Refusals } from "../../amqp-queue.js";
-import type { DyingMessage } from "../../dead-letters/send-dead-letters.js";
-import type { MemoryShare } from "./memory-budget.js";
-import { unpackMessage } from "./packed-message.js";
-import type { Entry } from "./waiting-messages.js";
+import { Fifo } from "../../../../../base/algorithms/fifo.ts";
+import { toRefusal } from "../../../../../base/errors.ts";
+import type { Clock } from "../../../../../base/ports.ts";
+import { delay } from "../../../../../base/waiting.ts";
+import { temporaryLimits } from "../../../model/amqp-limits.ts";
+import type { DeathReason } from "../../../model/death-reason.ts";
+import type { Refusals } from "../../amqp-queue.ts";
+import type { DyingMessage } from "../../dead-letters/send-dead-letters.ts";
+import type { MemoryShare } from "./memory-budget.ts";
+import { unpackMessage } from "./packed-message.ts";
+import type { Entry } from "./waiting-messages.ts";
 
 /** @throws QuireError */
 export type SendLetters = (letters: readonly DyingMessage[]) => Promise<Refusals>;

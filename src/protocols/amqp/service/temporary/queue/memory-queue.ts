@@ -1,19 +1,19 @@
-import { unreachable } from "../../../../../base/assert.js";
-import type { QuireError } from "../../../../../base/errors.js";
-import type { NodeId } from "../../../../../base/ids.js";
-import type { Clock, Timer } from "../../../../../base/ports.js";
-import { DELAY_MS_MAX } from "../../../../../base/waiting.js";
-import type { SessionCall } from "../../../../../server/security/session-call.js";
-import { temporaryLimits } from "../../../model/amqp-limits.js";
+import { unreachable } from "../../../../../base/assert.ts";
+import type { QuireError } from "../../../../../base/errors.ts";
+import type { NodeId } from "../../../../../base/ids.ts";
+import type { Clock, Timer } from "../../../../../base/ports.ts";
+import { DELAY_MS_MAX } from "../../../../../base/waiting.ts";
+import type { SessionCall } from "../../../../../server/security/session-call.ts";
+import { temporaryLimits } from "../../../model/amqp-limits.ts";
 import {
   amqpQueueNotFound,
   describeObject,
   exclusiveConsumer,
   preconditionFailed,
   queueFull,
-} from "../../../model/amqp-refusals.js";
-import { SERVER_NAME_PREFIX } from "../../../model/queue-rules.js";
-import type { AmqpQueueSpec, QueueRules } from "../../../model/topology.js";
+} from "../../../model/amqp-refusals.ts";
+import { SERVER_NAME_PREFIX } from "../../../model/queue-rules.ts";
+import type { AmqpQueueSpec, QueueRules } from "../../../model/topology.ts";
 import type {
   AmqpQueue,
   Delivery,
@@ -24,14 +24,14 @@ import type {
   QueueCounts,
   Refusals,
   Subscription,
-} from "../../amqp-queue.js";
-import { BriefDelivery } from "../../brief-delivery.js";
-import { ConsumerTurns } from "./consumer-turns.js";
-import { DyingMessages, type SendLetters } from "./dying-messages.js";
-import { type MemoryBudget, MemoryShare } from "./memory-budget.js";
-import { MemoryGetter, MemorySubscription, type SourceQueue } from "./memory-sources.js";
-import { detached, memoryOf, type PackedMessage, packMessage, unpackMessage } from "./packed-message.js";
-import { type Entry, entryOf, WaitingMessages } from "./waiting-messages.js";
+} from "../../amqp-queue.ts";
+import { BriefDelivery } from "../../brief-delivery.ts";
+import { ConsumerTurns } from "./consumer-turns.ts";
+import { DyingMessages, type SendLetters } from "./dying-messages.ts";
+import { type MemoryBudget, MemoryShare } from "./memory-budget.ts";
+import { MemoryGetter, MemorySubscription, type SourceQueue } from "./memory-sources.ts";
+import { detached, memoryOf, type PackedMessage, packMessage, unpackMessage } from "./packed-message.ts";
+import { type Entry, entryOf, WaitingMessages } from "./waiting-messages.ts";
 
 export interface MemoryQueueOptions {
   readonly spec: AmqpQueueSpec;

@@ -1,9 +1,9 @@
 /** The subscriptions and getters of a queue in this broker's memory. */
-import { onAbort } from "../../../../../base/on-abort.js";
-import type { SessionCall } from "../../../../../server/security/session-call.js";
-import type { Delivery, Disposition, Getter, QueueConsumer, Subscription } from "../../amqp-queue.js";
-import type { Taker } from "./consumer-turns.js";
-import { PacedConsumer, pacedGet } from "./paced-consumer.js";
+import { onAbort } from "../../../../../base/on-abort.ts";
+import type { SessionCall } from "../../../../../server/security/session-call.ts";
+import type { Delivery, Disposition, Getter, QueueConsumer, Subscription } from "../../amqp-queue.ts";
+import type { Taker } from "./consumer-turns.ts";
+import { PacedConsumer, pacedGet } from "./paced-consumer.ts";
 
 export interface SourceQueue {
   settle(deliveries: Iterable<Delivery>, disposition: Disposition): void;

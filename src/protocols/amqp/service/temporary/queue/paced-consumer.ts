@@ -1,6 +1,6 @@
 /** Applies a client's quotas to the messages that it gets from temporary queues. */
-import type { CallOutflow, SessionCall } from "../../../../../server/security/session-call.js";
-import type { Delivery, Getter, QueueConsumer } from "../../amqp-queue.js";
+import type { CallOutflow, SessionCall } from "../../../../../server/security/session-call.ts";
+import type { Delivery, Getter, QueueConsumer } from "../../amqp-queue.ts";
 
 export class PacedConsumer {
   readonly #consumer: QueueConsumer;

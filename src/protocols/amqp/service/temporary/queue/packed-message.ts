@@ -2,9 +2,9 @@
  * The form in which a message waits and travels between brokers. Its headers stay encoded, because a parsed table can
  * be fifty times as large.
  */
-import { ownCopy } from "../../../../../base/own-buffer.js";
-import type { AmqpMessage, MessageProperties } from "../../../model/message.js";
-import { encodeTable, readTable } from "../../../model/table-codec.js";
+import { ownCopy } from "../../../../../base/own-buffer.ts";
+import type { AmqpMessage, MessageProperties } from "../../../model/message.ts";
+import { encodeTable, readTable } from "../../../model/table-codec.ts";
 
 export interface PackedMessage {
   readonly envelope: Envelope;

@@ -1,6 +1,6 @@
-import { IndexedHeap } from "../../../../../base/algorithms/indexed-heap.js";
-import type { QueueRules } from "../../../model/topology.js";
-import type { PackedMessage } from "./packed-message.js";
+import { IndexedHeap } from "../../../../../base/algorithms/indexed-heap.ts";
+import type { QueueRules } from "../../../model/topology.ts";
+import type { PackedMessage } from "./packed-message.ts";
 
 /** A message in a queue. Times are monotonic. */
 export interface Entry {

@@ -1,10 +1,10 @@
-import { QuireError } from "../../../../../base/errors.js";
-import { features, supports } from "../../../../../base/feature-level.js";
-import type { NodeId } from "../../../../../base/ids.js";
-import { temporaryLimits } from "../../../model/amqp-limits.js";
-import type { TemporaryRouting } from "../temporary-parts.js";
-import { Link, type LinkEvents } from "./link.js";
-import type { GuestNotes, OwnerNotes, Purpose } from "./notes.js";
+import { QuireError } from "../../../../../base/errors.ts";
+import { features, supports } from "../../../../../base/feature-level.ts";
+import type { NodeId } from "../../../../../base/ids.ts";
+import { temporaryLimits } from "../../../model/amqp-limits.ts";
+import type { TemporaryRouting } from "../temporary-parts.ts";
+import { Link, type LinkEvents } from "./link.ts";
+import type { GuestNotes, OwnerNotes, Purpose } from "./notes.ts";
 
 export type GuestLink = Link<GuestNotes, OwnerNotes>;
 

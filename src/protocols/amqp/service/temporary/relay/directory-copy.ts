@@ -1,9 +1,9 @@
-import { unpack } from "../../../model/packed.js";
-import type { AmqpQueueSpec } from "../../../model/topology.js";
-import type { MadeName } from "../names/queue-names.js";
-import type { TemporaryBinding } from "../temporary-port.js";
-import type { Note, OwnerNotes } from "./notes.js";
-import type { RemoteQueue } from "./remote-queue.js";
+import { unpack } from "../../../model/packed.ts";
+import type { AmqpQueueSpec } from "../../../model/topology.ts";
+import type { MadeName } from "../names/queue-names.ts";
+import type { TemporaryBinding } from "../temporary-port.ts";
+import type { Note, OwnerNotes } from "./notes.ts";
+import type { RemoteQueue } from "./remote-queue.ts";
 
 export type DirectoryNote = Note<OwnerNotes, "begin" | "complete" | "queue" | "deleted" | "bound">;
 type CreateQueue = (declared: {

@@ -1,7 +1,7 @@
-import type { Clock } from "../../../../../base/ports.js";
-import { temporaryLimits } from "../../../model/amqp-limits.js";
-import { ignoreNoAnswer, type Link } from "./link.js";
-import type { GuestNotes, Note, OwnerNotes } from "./notes.js";
+import type { Clock } from "../../../../../base/ports.ts";
+import { temporaryLimits } from "../../../model/amqp-limits.ts";
+import { ignoreNoAnswer, type Link } from "./link.ts";
+import type { GuestNotes, Note, OwnerNotes } from "./notes.ts";
 
 export type OwnerLink = Link<OwnerNotes, GuestNotes>;
 

@@ -2,10 +2,10 @@
  * The bytes of a link. A frame has two lengths of 32 bits, JSON of the first length, and the headers and bodies of its
  * messages, which have the second length. Frames are cut into chunks at any place.
  */
-import { ByteQueue } from "../../../../../base/algorithms/byte-queue.js";
-import { QuireError } from "../../../../../base/errors.js";
-import { temporaryLimits } from "../../../model/amqp-limits.js";
-import type { Envelope, PackedMessage } from "../queue/packed-message.js";
+import { ByteQueue } from "../../../../../base/algorithms/byte-queue.ts";
+import { QuireError } from "../../../../../base/errors.ts";
+import { temporaryLimits } from "../../../model/amqp-limits.ts";
+import type { Envelope, PackedMessage } from "../queue/packed-message.ts";
 
 export interface Frame {
   /** Positive for a request, its negative for the answer, and 0 for a note without an answer. */

@@ -1,20 +1,20 @@
-import type { OpenBytePipe } from "../../../../../base/byte-pipe.js";
-import type { Clock } from "../../../../../base/ports.js";
-import { toOutcome } from "../../../../../server/routing/peer-outcome.js";
-import { amqpQueueNotFound } from "../../../model/amqp-refusals.js";
-import { unpack } from "../../../model/packed.js";
-import type { ListedChannels } from "../../listed-channels.js";
-import type { ListedConsumers } from "../../listed-consumers.js";
-import type { NameGrants } from "../names/name-grants.js";
-import type { NameLeases } from "../names/name-leases.js";
-import { nameOfKey } from "../names/queue-names.js";
-import type { OwnQueues } from "../own-queues.js";
-import type { MemoryQueue } from "../queue/memory-queue.js";
-import type { PackedMessage } from "../queue/packed-message.js";
-import type { OwnerLink } from "./followers.js";
-import { GuestSources } from "./guest-sources.js";
-import { Link, unknownNote } from "./link.js";
-import type { GuestNotes, Note, QueueAddress } from "./notes.js";
+import type { OpenBytePipe } from "../../../../../base/byte-pipe.ts";
+import type { Clock } from "../../../../../base/ports.ts";
+import { toOutcome } from "../../../../../server/routing/peer-outcome.ts";
+import { amqpQueueNotFound } from "../../../model/amqp-refusals.ts";
+import { unpack } from "../../../model/packed.ts";
+import type { ListedChannels } from "../../listed-channels.ts";
+import type { ListedConsumers } from "../../listed-consumers.ts";
+import type { NameGrants } from "../names/name-grants.ts";
+import type { NameLeases } from "../names/name-leases.ts";
+import { nameOfKey } from "../names/queue-names.ts";
+import type { OwnQueues } from "../own-queues.ts";
+import type { MemoryQueue } from "../queue/memory-queue.ts";
+import type { PackedMessage } from "../queue/packed-message.ts";
+import type { OwnerLink } from "./followers.ts";
+import { GuestSources } from "./guest-sources.ts";
+import { Link, unknownNote } from "./link.ts";
+import type { GuestNotes, Note, QueueAddress } from "./notes.ts";
 
 export interface GuestSessionOptions {
   readonly clock: Clock;

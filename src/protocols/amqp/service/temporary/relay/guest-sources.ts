@@ -1,12 +1,12 @@
-import { Fifo } from "../../../../../base/algorithms/fifo.js";
-import { ownSessionCall } from "../../../../../server/routing/streams/own-session-call.js";
-import { temporaryLimits } from "../../../model/amqp-limits.js";
-import { unpack } from "../../../model/packed.js";
-import type { Delivery, DeliverySource, Disposition, Subscription } from "../../amqp-queue.js";
-import type { MemoryQueue } from "../queue/memory-queue.js";
-import { memoryOf, packMessage } from "../queue/packed-message.js";
-import type { OwnerLink } from "./followers.js";
-import type { GuestNotes, Note } from "./notes.js";
+import { Fifo } from "../../../../../base/algorithms/fifo.ts";
+import { ownSessionCall } from "../../../../../server/routing/streams/own-session-call.ts";
+import { temporaryLimits } from "../../../model/amqp-limits.ts";
+import { unpack } from "../../../model/packed.ts";
+import type { Delivery, DeliverySource, Disposition, Subscription } from "../../amqp-queue.ts";
+import type { MemoryQueue } from "../queue/memory-queue.ts";
+import { memoryOf, packMessage } from "../queue/packed-message.ts";
+import type { OwnerLink } from "./followers.ts";
+import type { GuestNotes, Note } from "./notes.ts";
 
 interface Sent {
   readonly tag: number;

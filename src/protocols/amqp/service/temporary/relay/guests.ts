@@ -1,9 +1,9 @@
-import type { OpenBytePipe } from "../../../../../base/byte-pipe.js";
-import { QuireError } from "../../../../../base/errors.js";
-import { notConnected } from "../../../../../base/refusals.js";
-import type { TemporaryRouting } from "../temporary-parts.js";
-import { stopping } from "./dialer.js";
-import { GuestSession, type GuestSessionOptions } from "./guest-session.js";
+import type { OpenBytePipe } from "../../../../../base/byte-pipe.ts";
+import { QuireError } from "../../../../../base/errors.ts";
+import { notConnected } from "../../../../../base/refusals.ts";
+import type { TemporaryRouting } from "../temporary-parts.ts";
+import { stopping } from "./dialer.ts";
+import { GuestSession, type GuestSessionOptions } from "./guest-session.ts";
 
 type Answerers = Omit<GuestSessionOptions, "greeted" | "ended">;
 

@@ -1,15 +1,15 @@
-import { ByteQueue } from "../../../../../base/algorithms/byte-queue.js";
-import { InFlightMap } from "../../../../../base/algorithms/in-flight-map.js";
-import { InvariantError } from "../../../../../base/assert.js";
-import type { BytePipe, OpenBytePipe } from "../../../../../base/byte-pipe.js";
-import { QuireError, toQuireError } from "../../../../../base/errors.js";
-import { NoAnswerError } from "../../../../../base/no-answer-error.js";
-import type { Clock } from "../../../../../base/ports.js";
-import { fromOutcome, type Outcome, toOutcome } from "../../../../../server/routing/peer-outcome.js";
-import { temporaryLimits } from "../../../model/amqp-limits.js";
-import type { PackedMessage } from "../queue/packed-message.js";
-import { type Frame, FrameReader, writeFrame } from "./frames.js";
-import type { Note, Protocol } from "./notes.js";
+import { ByteQueue } from "../../../../../base/algorithms/byte-queue.ts";
+import { InFlightMap } from "../../../../../base/algorithms/in-flight-map.ts";
+import { InvariantError } from "../../../../../base/assert.ts";
+import type { BytePipe, OpenBytePipe } from "../../../../../base/byte-pipe.ts";
+import { QuireError, toQuireError } from "../../../../../base/errors.ts";
+import { NoAnswerError } from "../../../../../base/no-answer-error.ts";
+import type { Clock } from "../../../../../base/ports.ts";
+import { fromOutcome, type Outcome, toOutcome } from "../../../../../server/routing/peer-outcome.ts";
+import { temporaryLimits } from "../../../model/amqp-limits.ts";
+import type { PackedMessage } from "../queue/packed-message.ts";
+import { type Frame, FrameReader, writeFrame } from "./frames.ts";
+import type { Note, Protocol } from "./notes.ts";
 
 export interface LinkEvents<In extends Protocol> {
   /** Called in the order of sending. Returns the answer or a promise of it, or throws a refusal. */

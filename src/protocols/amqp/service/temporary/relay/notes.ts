@@ -3,14 +3,14 @@
  * directory. Brokers of different releases exchange these notes as JSON, so changes must stay compatible.
  */
 
-import type { NodeId } from "../../../../../base/ids.js";
-import type { Outcome } from "../../../../../server/routing/peer-outcome.js";
-import type { Packed } from "../../../model/packed.js";
-import type { AmqpQueueSpec } from "../../../model/topology.js";
-import type { Disposition, QueueCounts } from "../../amqp-queue.js";
-import type { ListedChannel, ListedConnection } from "../../listed-channels.js";
-import type { ListedConsumer } from "../../listed-consumers.js";
-import type { ExchangeBinding } from "../temporary-port.js";
+import type { NodeId } from "../../../../../base/ids.ts";
+import type { Outcome } from "../../../../../server/routing/peer-outcome.ts";
+import type { Packed } from "../../../model/packed.ts";
+import type { AmqpQueueSpec } from "../../../model/topology.ts";
+import type { Disposition, QueueCounts } from "../../amqp-queue.ts";
+import type { ListedChannel, ListedConnection } from "../../listed-channels.ts";
+import type { ListedConsumer } from "../../listed-consumers.ts";
+import type { ExchangeBinding } from "../temporary-port.ts";
 
 /** Requests for names have a link of their own, so that no backlog of messages delays a lease. */
 export type Purpose = "queues" | "names";

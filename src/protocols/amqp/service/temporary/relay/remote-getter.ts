@@ -1,11 +1,11 @@
-import { NoAnswerError } from "../../../../../base/no-answer-error.js";
-import { notConnected } from "../../../../../base/refusals.js";
-import type { SessionCall } from "../../../../../server/security/session-call.js";
-import type { Delivery, DeliveryEvents, Disposition, Getter } from "../../amqp-queue.js";
-import { pacedGet } from "../queue/paced-consumer.js";
-import type { GuestLink } from "./dialer.js";
-import type { QueueAddress } from "./notes.js";
-import { RemoteSource, type SourceOptions } from "./remote-source.js";
+import { NoAnswerError } from "../../../../../base/no-answer-error.ts";
+import { notConnected } from "../../../../../base/refusals.ts";
+import type { SessionCall } from "../../../../../server/security/session-call.ts";
+import type { Delivery, DeliveryEvents, Disposition, Getter } from "../../amqp-queue.ts";
+import { pacedGet } from "../queue/paced-consumer.ts";
+import type { GuestLink } from "./dialer.ts";
+import type { QueueAddress } from "./notes.ts";
+import { RemoteSource, type SourceOptions } from "./remote-source.ts";
 
 type Got = Awaited<ReturnType<Getter["get"]>>;
 

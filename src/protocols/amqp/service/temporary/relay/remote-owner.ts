@@ -1,19 +1,19 @@
-import type { QuireError } from "../../../../../base/errors.js";
-import type { NodeId } from "../../../../../base/ids.js";
-import type { Timer } from "../../../../../base/ports.js";
-import { notConnected } from "../../../../../base/refusals.js";
-import { temporaryLimits } from "../../../model/amqp-limits.js";
-import type { AmqpName } from "../../../model/topology.js";
-import { keyOf } from "../names/queue-names.js";
-import type { PackedMessage } from "../queue/packed-message.js";
-import { plainSpec } from "../reply-addresses.js";
-import type { TemporaryParts } from "../temporary-parts.js";
-import { Dialer, type GuestLink } from "./dialer.js";
-import { DirectoryCopy } from "./directory-copy.js";
-import { ignoreNoAnswer, unknownNote } from "./link.js";
-import type { Note, OwnerNotes } from "./notes.js";
-import { type QueueOwner, RemoteQueue } from "./remote-queue.js";
-import type { RemoteSource } from "./remote-source.js";
+import type { QuireError } from "../../../../../base/errors.ts";
+import type { NodeId } from "../../../../../base/ids.ts";
+import type { Timer } from "../../../../../base/ports.ts";
+import { notConnected } from "../../../../../base/refusals.ts";
+import { temporaryLimits } from "../../../model/amqp-limits.ts";
+import type { AmqpName } from "../../../model/topology.ts";
+import { keyOf } from "../names/queue-names.ts";
+import type { PackedMessage } from "../queue/packed-message.ts";
+import { plainSpec } from "../reply-addresses.ts";
+import type { TemporaryParts } from "../temporary-parts.ts";
+import { Dialer, type GuestLink } from "./dialer.ts";
+import { DirectoryCopy } from "./directory-copy.ts";
+import { ignoreNoAnswer, unknownNote } from "./link.ts";
+import type { Note, OwnerNotes } from "./notes.ts";
+import { type QueueOwner, RemoteQueue } from "./remote-queue.ts";
+import type { RemoteSource } from "./remote-source.ts";
 
 /**
  * Another broker, as the owner of temporary queues. After a broken link its queues are in doubt, and refuse messages.

@@ -1,17 +1,17 @@
-import type { CallContext } from "../../../../../base/call-context.js";
-import { toRefusal } from "../../../../../base/errors.js";
-import { features, supports } from "../../../../../base/feature-level.js";
-import type { NodeId } from "../../../../../base/ids.js";
-import type { AmqpName } from "../../../model/topology.js";
-import type { QueueCounts } from "../../amqp-queue.js";
-import type { ListedChannel, ListedConnection } from "../../listed-channels.js";
-import type { ListedConsumer } from "../../listed-consumers.js";
-import { keyOf, ownerOfReplyName, parseQueueName } from "../names/queue-names.js";
-import { notReady, patienceMs, retries, within } from "../retries.js";
-import type { TemporaryParts } from "../temporary-parts.js";
-import { ignoreNoAnswer } from "./link.js";
-import { RemoteOwner } from "./remote-owner.js";
-import type { RemoteQueue } from "./remote-queue.js";
+import type { CallContext } from "../../../../../base/call-context.ts";
+import { toRefusal } from "../../../../../base/errors.ts";
+import { features, supports } from "../../../../../base/feature-level.ts";
+import type { NodeId } from "../../../../../base/ids.ts";
+import type { AmqpName } from "../../../model/topology.ts";
+import type { QueueCounts } from "../../amqp-queue.ts";
+import type { ListedChannel, ListedConnection } from "../../listed-channels.ts";
+import type { ListedConsumer } from "../../listed-consumers.ts";
+import { keyOf, ownerOfReplyName, parseQueueName } from "../names/queue-names.ts";
+import { notReady, patienceMs, retries, within } from "../retries.ts";
+import type { TemporaryParts } from "../temporary-parts.ts";
+import { ignoreNoAnswer } from "./link.ts";
+import { RemoteOwner } from "./remote-owner.ts";
+import type { RemoteQueue } from "./remote-queue.ts";
 
 /** The temporary queues of all other brokers. */
 export class RemoteOwners {

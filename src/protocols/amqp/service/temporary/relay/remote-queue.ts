@@ -1,14 +1,14 @@
-import type { CallContext } from "../../../../../base/call-context.js";
-import { QuireError, toRefusal } from "../../../../../base/errors.js";
-import type { NodeId } from "../../../../../base/ids.js";
-import { NoAnswerError } from "../../../../../base/no-answer-error.js";
-import { notConnected } from "../../../../../base/refusals.js";
-import { fromOutcome } from "../../../../../server/routing/peer-outcome.js";
-import type { SessionCall } from "../../../../../server/security/session-call.js";
-import { temporaryLimits } from "../../../model/amqp-limits.js";
-import { amqpQueueNotFound, describeObject } from "../../../model/amqp-refusals.js";
-import { pack } from "../../../model/packed.js";
-import type { AmqpQueueSpec, QueueRules } from "../../../model/topology.js";
+import type { CallContext } from "../../../../../base/call-context.ts";
+import { QuireError, toRefusal } from "../../../../../base/errors.ts";
+import type { NodeId } from "../../../../../base/ids.ts";
+import { NoAnswerError } from "../../../../../base/no-answer-error.ts";
+import { notConnected } from "../../../../../base/refusals.ts";
+import { fromOutcome } from "../../../../../server/routing/peer-outcome.ts";
+import type { SessionCall } from "../../../../../server/security/session-call.ts";
+import { temporaryLimits } from "../../../model/amqp-limits.ts";
+import { amqpQueueNotFound, describeObject } from "../../../model/amqp-refusals.ts";
+import { pack } from "../../../model/packed.ts";
+import type { AmqpQueueSpec, QueueRules } from "../../../model/topology.ts";
 import type {
   AmqpQueue,
   DeliveryEvents,
@@ -18,19 +18,19 @@ import type {
   QueueCounts,
   Refusals,
   Subscription,
-} from "../../amqp-queue.js";
-import { NO_REFUSALS } from "../../amqp-queue.js";
-import { keyOf } from "../names/queue-names.js";
-import { packMessage } from "../queue/packed-message.js";
-import { packBinding, QueueBindings } from "../queue-bindings.js";
-import { retries } from "../retries.js";
-import type { TemporaryParts } from "../temporary-parts.js";
-import type { ExchangeBinding } from "../temporary-port.js";
-import type { GuestLink } from "./dialer.js";
-import type { DeleteOptions, QueueAddress } from "./notes.js";
-import { RemoteGetter } from "./remote-getter.js";
-import type { RemoteSource, SourceOwner } from "./remote-source.js";
-import { RemoteSubscription } from "./remote-subscription.js";
+} from "../../amqp-queue.ts";
+import { NO_REFUSALS } from "../../amqp-queue.ts";
+import { keyOf } from "../names/queue-names.ts";
+import { packMessage } from "../queue/packed-message.ts";
+import { packBinding, QueueBindings } from "../queue-bindings.ts";
+import { retries } from "../retries.ts";
+import type { TemporaryParts } from "../temporary-parts.ts";
+import type { ExchangeBinding } from "../temporary-port.ts";
+import type { GuestLink } from "./dialer.ts";
+import type { DeleteOptions, QueueAddress } from "./notes.ts";
+import { RemoteGetter } from "./remote-getter.ts";
+import type { RemoteSource, SourceOwner } from "./remote-source.ts";
+import { RemoteSubscription } from "./remote-subscription.ts";
 
 export interface QueueOwner extends SourceOwner {
   readonly nodeId: NodeId;

@@ -1,15 +1,15 @@
-import { Fifo } from "../../../../../base/algorithms/fifo.js";
-import { QuireError } from "../../../../../base/errors.js";
-import { onAbort } from "../../../../../base/on-abort.js";
-import type { SessionCall } from "../../../../../server/security/session-call.js";
-import { amqpQueueNotFound, describeObject } from "../../../model/amqp-refusals.js";
-import type { AmqpQueueSpec } from "../../../model/topology.js";
-import type { Delivery, DeliveryEvents, DeliverySource, Disposition } from "../../amqp-queue.js";
-import { BriefDelivery } from "../../brief-delivery.js";
-import { type PackedMessage, unpackMessage } from "../queue/packed-message.js";
-import type { GuestLink } from "./dialer.js";
-import { ignoreNoAnswer } from "./link.js";
-import type { Note, OwnerNotes } from "./notes.js";
+import { Fifo } from "../../../../../base/algorithms/fifo.ts";
+import { QuireError } from "../../../../../base/errors.ts";
+import { onAbort } from "../../../../../base/on-abort.ts";
+import type { SessionCall } from "../../../../../server/security/session-call.ts";
+import { amqpQueueNotFound, describeObject } from "../../../model/amqp-refusals.ts";
+import type { AmqpQueueSpec } from "../../../model/topology.ts";
+import type { Delivery, DeliveryEvents, DeliverySource, Disposition } from "../../amqp-queue.ts";
+import { BriefDelivery } from "../../brief-delivery.ts";
+import { type PackedMessage, unpackMessage } from "../queue/packed-message.ts";
+import type { GuestLink } from "./dialer.ts";
+import { ignoreNoAnswer } from "./link.ts";
+import type { Note, OwnerNotes } from "./notes.ts";
 
 export interface SourceOwner {
   /** The sources on the present link. */

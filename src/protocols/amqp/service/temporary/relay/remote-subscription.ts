@@ -1,10 +1,10 @@
-import type { QuireError } from "../../../../../base/errors.js";
-import type { Delivery, QueueConsumer, Subscription } from "../../amqp-queue.js";
-import { PacedConsumer } from "../queue/paced-consumer.js";
-import type { PackedMessage } from "../queue/packed-message.js";
-import { ignoreNoAnswer } from "./link.js";
-import type { Note, OwnerNotes } from "./notes.js";
-import { RemoteSource, type SourceOptions } from "./remote-source.js";
+import type { QuireError } from "../../../../../base/errors.ts";
+import type { Delivery, QueueConsumer, Subscription } from "../../amqp-queue.ts";
+import { PacedConsumer } from "../queue/paced-consumer.ts";
+import type { PackedMessage } from "../queue/packed-message.ts";
+import { ignoreNoAnswer } from "./link.ts";
+import type { Note, OwnerNotes } from "./notes.ts";
+import { RemoteSource, type SourceOptions } from "./remote-source.ts";
 
 /**
  * A consumer of another broker's queue. A delivery that finds no room waits here, because later ones are on their way

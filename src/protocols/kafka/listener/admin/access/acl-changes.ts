@@ -1,13 +1,13 @@
 /** Decides which rules a request adds or removes. No decision allows more than the request asks for. */
 
-import { type AccessRule, KAFKA_OPERATIONS } from "../../../../../base/access/access.js";
-import { hasConditions, holderOf } from "../../../../../base/access/principals.js";
-import { QuireError } from "../../../../../base/errors.js";
-import { ANONYMOUS_USER } from "../../../../../base/settings/listener-security.js";
-import { ruleKey } from "../../../../../core/cluster/metadata/rule-table.js";
-import { type Acl, AclProblem, aclsOf, partsOf, ruleOf } from "../../../model/acl.js";
-import { refuse } from "../refusal.js";
-import { type AclFilter, matches } from "./acl-filter.js";
+import { type AccessRule, KAFKA_OPERATIONS } from "../../../../../base/access/access.ts";
+import { hasConditions, holderOf } from "../../../../../base/access/principals.ts";
+import { QuireError } from "../../../../../base/errors.ts";
+import { ANONYMOUS_USER } from "../../../../../base/settings/listener-security.ts";
+import { ruleKey } from "../../../../../core/cluster/metadata/rule-table.ts";
+import { type Acl, AclProblem, aclsOf, partsOf, ruleOf } from "../../../model/acl.ts";
+import { refuse } from "../refusal.ts";
+import { type AclFilter, matches } from "./acl-filter.ts";
 
 /** The rule to add for an ACL; null if the ACL needs none; or its refusal. */
 export type Creation = AccessRule | null | QuireError;

@@ -1,4 +1,4 @@
-import { type Acl, PatternType } from "../../../model/acl.js";
+import { type Acl, PatternType } from "../../../model/acl.ts";
 
 /** In a filter, this number matches every resource type, pattern type, operation or permission type. */
 const ANY = 1;

@@ -1,22 +1,22 @@
 /** DescribeAcls, CreateAcls and DeleteAcls. */
 
-import type { AccessRule } from "../../../../../base/access/access.js";
-import { QuireError } from "../../../../../base/errors.js";
-import { features, supports } from "../../../../../base/feature-level.js";
-import { accessLimits } from "../../../../../base/limits.js";
-import { changeAccess, newestAccess } from "../../../../../server/routing/access.js";
-import { audited } from "../../../../../server/routing/audited.js";
-import { type Acl, aclsOf, PermissionType } from "../../../model/acl.js";
-import { ErrorCode } from "../../../protocol/error-codes.js";
-import type { CreateAclsRequest, CreateAclsResponse } from "../../../protocol/generated/create-acls.js";
-import type { DeleteAclsRequest, DeleteAclsResponse } from "../../../protocol/generated/delete-acls.js";
-import type { DescribeAclsRequest, DescribeAclsResponse } from "../../../protocol/generated/describe-acls.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { checkCount, flatMapAll, need } from "../admin-steps.js";
-import { hasExactAcls } from "../finer-rights.js";
-import { type Outcome, outcomeOf, SUCCESS } from "../refusal.js";
-import { type AclSupport, creationsOf, deletionOf, distinctRules } from "./acl-changes.js";
-import { matches } from "./acl-filter.js";
+import type { AccessRule } from "../../../../../base/access/access.ts";
+import { QuireError } from "../../../../../base/errors.ts";
+import { features, supports } from "../../../../../base/feature-level.ts";
+import { accessLimits } from "../../../../../base/limits.ts";
+import { changeAccess, newestAccess } from "../../../../../server/routing/access.ts";
+import { audited } from "../../../../../server/routing/audited.ts";
+import { type Acl, aclsOf, PermissionType } from "../../../model/acl.ts";
+import { ErrorCode } from "../../../protocol/error-codes.ts";
+import type { CreateAclsRequest, CreateAclsResponse } from "../../../protocol/generated/create-acls.ts";
+import type { DeleteAclsRequest, DeleteAclsResponse } from "../../../protocol/generated/delete-acls.ts";
+import type { DescribeAclsRequest, DescribeAclsResponse } from "../../../protocol/generated/describe-acls.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { checkCount, flatMapAll, need } from "../admin-steps.ts";
+import { hasExactAcls } from "../finer-rights.ts";
+import { type Outcome, outcomeOf, SUCCESS } from "../refusal.ts";
+import { type AclSupport, creationsOf, deletionOf, distinctRules } from "./acl-changes.ts";
+import { matches } from "./acl-filter.ts";
 
 const supportOf = (edge: KafkaEdge): AclSupport => ({
   hasAllRules: supports(edge.routing.view, features.kafkaAcls),

@@ -1,17 +1,17 @@
-import type { Quota } from "../../../../../base/access/access.js";
-import { isAnyName, isClientId, STORED_NAMES } from "../../../../../base/access/access-names.js";
-import { features, supports } from "../../../../../base/feature-level.js";
-import { accessLimits } from "../../../../../base/limits.js";
-import { changeAccess, newestAccess } from "../../../../../server/routing/access.js";
-import { audited } from "../../../../../server/routing/audited.js";
+import type { Quota } from "../../../../../base/access/access.ts";
+import { isAnyName, isClientId, STORED_NAMES } from "../../../../../base/access/access-names.ts";
+import { features, supports } from "../../../../../base/feature-level.ts";
+import { accessLimits } from "../../../../../base/limits.ts";
+import { changeAccess, newestAccess } from "../../../../../server/routing/access.ts";
+import { audited } from "../../../../../server/routing/audited.ts";
 import type {
   AlterClientQuotasRequest,
   AlterClientQuotasResponse,
-} from "../../../protocol/generated/alter-client-quotas.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, checkCount, distinct, refuseRepeated } from "../admin-steps.js";
-import { needToAlter } from "../finer-rights.js";
-import { outcomeOf, refuse, SUCCESS, shown } from "../refusal.js";
+} from "../../../protocol/generated/alter-client-quotas.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { answerEach, checkCount, distinct, refuseRepeated } from "../admin-steps.ts";
+import { needToAlter } from "../finer-rights.ts";
+import { outcomeOf, refuse, SUCCESS, shown } from "../refusal.ts";
 
 type Entry = AlterClientQuotasRequest["entries"][number];
 

@@ -1,15 +1,15 @@
 /** DescribeClientQuotas. Kafka's tool for configurations cannot describe a user's SCRAM credentials without it. */
 
-import type { Quota } from "../../../../../base/access/access.js";
-import { newestAccess } from "../../../../../server/routing/access.js";
+import type { Quota } from "../../../../../base/access/access.ts";
+import { newestAccess } from "../../../../../server/routing/access.ts";
 import type {
   DescribeClientQuotasRequest,
   DescribeClientQuotasResponse,
-} from "../../../protocol/generated/describe-client-quotas.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { flatMapAll } from "../admin-steps.js";
-import { needConfigs } from "../finer-rights.js";
-import { outcomeOf, refuse, SUCCESS } from "../refusal.js";
+} from "../../../protocol/generated/describe-client-quotas.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { flatMapAll } from "../admin-steps.ts";
+import { needConfigs } from "../finer-rights.ts";
+import { outcomeOf, refuse, SUCCESS } from "../refusal.ts";
 
 /** The numbers of the protocol. The third one selects the default entity, whose name is null. */
 const MatchType = { exact: 0, any: 2 } as const;

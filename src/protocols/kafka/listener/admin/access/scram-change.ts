@@ -1,12 +1,12 @@
 /** Decides what Kafka's alterations of SCRAM credentials change in a user. */
-import { isStoredName, STORED_NAMES } from "../../../../../base/access/access-names.js";
-import type { SetUser, StoredPassword } from "../../../../../core/cluster/access-info.js";
-import { type ScramParameters, verifierOf } from "../../../../../server/security/logins/scram.js";
+import { isStoredName, STORED_NAMES } from "../../../../../base/access/access-names.ts";
+import type { SetUser, StoredPassword } from "../../../../../core/cluster/access-info.ts";
+import { type ScramParameters, verifierOf } from "../../../../../server/security/logins/scram.ts";
 import type {
   ScramCredentialDeletion,
   ScramCredentialUpsertion,
-} from "../../../protocol/generated/alter-user-scram-credentials.js";
-import { refuse, shown } from "../refusal.js";
+} from "../../../protocol/generated/alter-user-scram-credentials.ts";
+import { refuse, shown } from "../refusal.ts";
 
 export const MECHANISMS = [
   { mechanism: 1, hash: "sha256" },

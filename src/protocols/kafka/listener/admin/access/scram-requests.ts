@@ -1,23 +1,23 @@
 /** DescribeUserScramCredentials and AlterUserScramCredentials. */
 
-import { mapInTurns } from "../../../../../base/scheduler/long-lists.js";
-import type { SetUser, StoredPassword } from "../../../../../core/cluster/access-info.js";
-import { changeAccess, newestAccess } from "../../../../../server/routing/access.js";
-import { audited } from "../../../../../server/routing/audited.js";
-import { parametersOf } from "../../../../../server/security/logins/scram.js";
-import { ErrorCode } from "../../../protocol/error-codes.js";
+import { mapInTurns } from "../../../../../base/scheduler/long-lists.ts";
+import type { SetUser, StoredPassword } from "../../../../../core/cluster/access-info.ts";
+import { changeAccess, newestAccess } from "../../../../../server/routing/access.ts";
+import { audited } from "../../../../../server/routing/audited.ts";
+import { parametersOf } from "../../../../../server/security/logins/scram.ts";
+import { ErrorCode } from "../../../protocol/error-codes.ts";
 import type {
   AlterUserScramCredentialsRequest,
   AlterUserScramCredentialsResponse,
-} from "../../../protocol/generated/alter-user-scram-credentials.js";
+} from "../../../protocol/generated/alter-user-scram-credentials.ts";
 import type {
   DescribeUserScramCredentialsRequest,
   DescribeUserScramCredentialsResponse,
-} from "../../../protocol/generated/describe-user-scram-credentials.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, checkCount, distinct, need } from "../admin-steps.js";
-import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.js";
-import { type Alteration, MECHANISMS, verifiersOf } from "./scram-change.js";
+} from "../../../protocol/generated/describe-user-scram-credentials.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { answerEach, checkCount, distinct, need } from "../admin-steps.ts";
+import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.ts";
+import { type Alteration, MECHANISMS, verifiersOf } from "./scram-change.ts";
 
 /** A user who may not describe the cluster can ask only about itself. */
 export async function describeScramCredentials(

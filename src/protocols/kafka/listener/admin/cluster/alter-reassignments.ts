@@ -2,25 +2,25 @@
  * AlterPartitionReassignments. A reassignment is a pinned move, like that of `quire partition move`. Kafka's tools
  * expect that nothing else moves the partition.
  */
-import { type NodeId, nodeId as toNodeId } from "../../../../../base/ids.js";
-import { limits } from "../../../../../base/limits.js";
-import { checkTopicName } from "../../../../../base/names.js";
-import type { TopicInfo } from "../../../../../core/cluster/view.js";
-import { audited } from "../../../../../server/routing/audited.js";
-import { awaitBrokers } from "../../../../../server/routing/await-brokers.js";
-import { newestTopic } from "../../../../../server/routing/newest-topic.js";
-import type { Routing } from "../../../../../server/routing/routing.js";
-import { updateTopic } from "../../../../../server/routing/topics.js";
-import { ErrorCode } from "../../../protocol/error-codes.js";
+import { type NodeId, nodeId as toNodeId } from "../../../../../base/ids.ts";
+import { limits } from "../../../../../base/limits.ts";
+import { checkTopicName } from "../../../../../base/names.ts";
+import type { TopicInfo } from "../../../../../core/cluster/view.ts";
+import { audited } from "../../../../../server/routing/audited.ts";
+import { awaitBrokers } from "../../../../../server/routing/await-brokers.ts";
+import { newestTopic } from "../../../../../server/routing/newest-topic.ts";
+import type { Routing } from "../../../../../server/routing/routing.ts";
+import { updateTopic } from "../../../../../server/routing/topics.ts";
+import { ErrorCode } from "../../../protocol/error-codes.ts";
 import type {
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponse,
-} from "../../../protocol/generated/alter-partition-reassignments.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
-import { byTopic, userPartition } from "../named-partitions.js";
-import { type Outcome, outcomeOf, refuse, SUCCESS } from "../refusal.js";
-import { topicOutcomeOf } from "../topics/topic-outcome.js";
+} from "../../../protocol/generated/alter-partition-reassignments.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.ts";
+import { byTopic, userPartition } from "../named-partitions.ts";
+import { type Outcome, outcomeOf, refuse, SUCCESS } from "../refusal.ts";
+import { topicOutcomeOf } from "../topics/topic-outcome.ts";
 
 const AUDITED_MOVES_MAX = 10;
 

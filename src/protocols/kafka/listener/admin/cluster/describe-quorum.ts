@@ -1,10 +1,10 @@
-import { splitAddress } from "../../../../../base/address.js";
-import { features, supports } from "../../../../../base/feature-level.js";
-import type { QuorumMember } from "../../../../../core/cluster/controller/quorum-admin.js";
-import type { DescribeQuorumRequest, DescribeQuorumResponse } from "../../../protocol/generated/describe-quorum.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { need } from "../admin-steps.js";
-import { outcomeOf, refuse } from "../refusal.js";
+import { splitAddress } from "../../../../../base/address.ts";
+import { features, supports } from "../../../../../base/feature-level.ts";
+import type { QuorumMember } from "../../../../../core/cluster/controller/quorum-admin.ts";
+import type { DescribeQuorumRequest, DescribeQuorumResponse } from "../../../protocol/generated/describe-quorum.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { need } from "../admin-steps.ts";
+import { outcomeOf, refuse } from "../refusal.ts";
 
 const METADATA_TOPIC = "__cluster_metadata";
 

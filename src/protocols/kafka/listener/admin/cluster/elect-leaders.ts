@@ -1,16 +1,16 @@
-import { maySee } from "../../../../../base/call-context.js";
-import { shownLeader } from "../../../../../core/cluster/shown-leader.js";
-import type { TopicPartition } from "../../../../../core/cluster/view.js";
-import { audited } from "../../../../../server/routing/audited.js";
-import { awaitView } from "../../../../../server/routing/await-view.js";
-import type { Routing } from "../../../../../server/routing/routing.js";
-import { transferLeader } from "../../../../../server/routing/topics.js";
-import { ErrorCode } from "../../../protocol/error-codes.js";
-import type { ElectLeadersRequest, ElectLeadersResponse } from "../../../protocol/generated/elect-leaders.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, flatMapAll, need } from "../admin-steps.js";
-import { byTopic, namedPartitions, userPartition } from "../named-partitions.js";
-import { type Outcome, outcomeOf, refuse, SUCCESS } from "../refusal.js";
+import { maySee } from "../../../../../base/call-context.ts";
+import { shownLeader } from "../../../../../core/cluster/shown-leader.ts";
+import type { TopicPartition } from "../../../../../core/cluster/view.ts";
+import { audited } from "../../../../../server/routing/audited.ts";
+import { awaitView } from "../../../../../server/routing/await-view.ts";
+import type { Routing } from "../../../../../server/routing/routing.ts";
+import { transferLeader } from "../../../../../server/routing/topics.ts";
+import { ErrorCode } from "../../../protocol/error-codes.ts";
+import type { ElectLeadersRequest, ElectLeadersResponse } from "../../../protocol/generated/elect-leaders.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { answerEach, flatMapAll, need } from "../admin-steps.ts";
+import { byTopic, namedPartitions, userPartition } from "../named-partitions.ts";
+import { type Outcome, outcomeOf, refuse, SUCCESS } from "../refusal.ts";
 
 const ElectionType = { preferred: 0, unclean: 1 } as const;
 /** The maximum time that an answer waits for this broker's cluster view to show the new leader. */

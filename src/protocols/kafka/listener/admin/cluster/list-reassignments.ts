@@ -1,16 +1,16 @@
-import { maySee } from "../../../../../base/call-context.js";
-import { isInternalTopic } from "../../../../../base/topics/coordinator-topic.js";
-import type { MoveProgress } from "../../../../../core/cluster/move-info.js";
-import type { ClusterView } from "../../../../../core/cluster/view.js";
-import type { Routing } from "../../../../../server/routing/routing.js";
+import { maySee } from "../../../../../base/call-context.ts";
+import { isInternalTopic } from "../../../../../base/topics/coordinator-topic.ts";
+import type { MoveProgress } from "../../../../../core/cluster/move-info.ts";
+import type { ClusterView } from "../../../../../core/cluster/view.ts";
+import type { Routing } from "../../../../../server/routing/routing.ts";
 import type {
   ListPartitionReassignmentsRequest,
   ListPartitionReassignmentsResponse,
-} from "../../../protocol/generated/list-partition-reassignments.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { need } from "../admin-steps.js";
-import { byTopic } from "../named-partitions.js";
-import { outcomeOf } from "../refusal.js";
+} from "../../../protocol/generated/list-partition-reassignments.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { need } from "../admin-steps.ts";
+import { byTopic } from "../named-partitions.ts";
+import { outcomeOf } from "../refusal.ts";
 
 const MOVES_PER_PAGE = 2_000;
 

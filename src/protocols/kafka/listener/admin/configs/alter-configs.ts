@@ -1,28 +1,28 @@
-import { QuireError } from "../../../../../base/errors.js";
-import { features, supports } from "../../../../../base/feature-level.js";
-import { checkTopicName } from "../../../../../base/names.js";
-import { checkOwnedTopicChange } from "../../../../../base/queues/served-queue-guards.js";
-import { checkSchemasChange } from "../../../../../base/topics/schemas-topic.js";
-import { audited } from "../../../../../server/routing/audited.js";
-import { newestTopic } from "../../../../../server/routing/newest-topic.js";
-import { queueOwning } from "../../../../../server/routing/owner-permissions.js";
-import { updateTopic } from "../../../../../server/routing/topics.js";
-import type { AlterConfigsRequest, AlterConfigsResponse } from "../../../protocol/generated/alter-configs.js";
+import { QuireError } from "../../../../../base/errors.ts";
+import { features, supports } from "../../../../../base/feature-level.ts";
+import { checkTopicName } from "../../../../../base/names.ts";
+import { checkOwnedTopicChange } from "../../../../../base/queues/served-queue-guards.ts";
+import { checkSchemasChange } from "../../../../../base/topics/schemas-topic.ts";
+import { audited } from "../../../../../server/routing/audited.ts";
+import { newestTopic } from "../../../../../server/routing/newest-topic.ts";
+import { queueOwning } from "../../../../../server/routing/owner-permissions.ts";
+import { updateTopic } from "../../../../../server/routing/topics.ts";
+import type { AlterConfigsRequest, AlterConfigsResponse } from "../../../protocol/generated/alter-configs.ts";
 import type {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from "../../../protocol/generated/incremental-alter-configs.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, checkCount, distinct, refuseRepeated } from "../admin-steps.js";
-import { needToAlter } from "../finer-rights.js";
-import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.js";
-import { auditedConfigs, type ConfigEdit, ConfigOperation, editsAtLevel, replacingEdits } from "./config-change.js";
-import { defaultsOf } from "./config-entries.js";
-import type { ConfigLog } from "./config-log.js";
-import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.js";
-import { alterGroupConfigs } from "./group-configs.js";
-import { dependsOnPresent, keepingChangeOf } from "./kept-configs.js";
-import { defaultStateFor } from "./topic-configs.js";
+} from "../../../protocol/generated/incremental-alter-configs.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { answerEach, checkCount, distinct, refuseRepeated } from "../admin-steps.ts";
+import { needToAlter } from "../finer-rights.ts";
+import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.ts";
+import { auditedConfigs, type ConfigEdit, ConfigOperation, editsAtLevel, replacingEdits } from "./config-change.ts";
+import { defaultsOf } from "./config-entries.ts";
+import type { ConfigLog } from "./config-log.ts";
+import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.ts";
+import { alterGroupConfigs } from "./group-configs.ts";
+import { dependsOnPresent, keepingChangeOf } from "./kept-configs.ts";
+import { defaultStateFor } from "./topic-configs.ts";
 
 interface Alteration<Config> {
   readonly resources: readonly (ConfigResource & { readonly configs: readonly Config[] })[];

@@ -2,16 +2,16 @@
  * The configurations of a broker that tools read. Those without a counterpart in Quire, such as numbers of threads, are
  * left out rather than invented.
  */
-import { kafkaGroupLimits, transactionLimits } from "../../../../../base/limits.js";
+import { kafkaGroupLimits, transactionLimits } from "../../../../../base/limits.ts";
 import {
   COORDINATOR_PARTITIONS,
   COORDINATOR_TOPIC,
   KAFKA_GROUPS_PARTITIONS,
   KAFKA_GROUPS_TOPIC,
-} from "../../../../../base/topics/coordinator-topic.js";
-import type { KafkaEdge } from "../../server/api.js";
-import { type ConfigEntry, defaultsOf, Source } from "./config-entries.js";
-import { ConfigType, defaultState, TOPIC_CONFIGS, type TopicState } from "./topic-configs.js";
+} from "../../../../../base/topics/coordinator-topic.ts";
+import type { KafkaEdge } from "../../server/api.ts";
+import { type ConfigEntry, defaultsOf, Source } from "./config-entries.ts";
+import { ConfigType, defaultState, TOPIC_CONFIGS, type TopicState } from "./topic-configs.ts";
 
 type Row = readonly [name: string, type: keyof typeof ConfigType, value: string | number | boolean | null];
 

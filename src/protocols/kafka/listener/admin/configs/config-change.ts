@@ -1,10 +1,10 @@
 /** Decides what edits of Kafka's configurations change in a topic. */
-import { features, supports } from "../../../../../base/feature-level.js";
-import { suggest } from "../../../../../base/text/suggest.js";
-import { refuse, shortened, shown } from "../refusal.js";
-import { listOf } from "./config-values.js";
-import { ENABLE, tieredAfter } from "./tiered-after.js";
-import { type ConfigChange, TIER_CONFIGS, TOPIC_CONFIGS, type TopicConfig, type TopicState } from "./topic-configs.js";
+import { features, supports } from "../../../../../base/feature-level.ts";
+import { suggest } from "../../../../../base/text/suggest.ts";
+import { refuse, shortened, shown } from "../refusal.ts";
+import { listOf } from "./config-values.ts";
+import { ENABLE, tieredAfter } from "./tiered-after.ts";
+import { type ConfigChange, TIER_CONFIGS, TOPIC_CONFIGS, type TopicConfig, type TopicState } from "./topic-configs.ts";
 
 /** The numbers of the protocol. */
 export const ConfigOperation = { set: 0, delete: 1, append: 2, subtract: 3 } as const;

@@ -1,8 +1,8 @@
 /** The configurations of a topic, as responses list them. */
-import { defaultReplicas } from "../../../../../core/cluster/controller/placement.js";
-import type { KafkaEdge } from "../../server/api.js";
-import { describedConfigs } from "./kept-configs.js";
-import { type ClusterDefaults, ConfigType, defaultStateFor, type TopicState } from "./topic-configs.js";
+import { defaultReplicas } from "../../../../../core/cluster/controller/placement.ts";
+import type { KafkaEdge } from "../../server/api.ts";
+import { describedConfigs } from "./kept-configs.ts";
+import { type ClusterDefaults, ConfigType, defaultStateFor, type TopicState } from "./topic-configs.ts";
 
 /** The numbers of the protocol. */
 export const Source = { topic: 1, brokerFile: 4, default: 5 } as const;

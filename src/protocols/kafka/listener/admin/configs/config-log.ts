@@ -1,10 +1,10 @@
-import { hostOf } from "../../../../../base/address.js";
-import { limitFailureLog } from "../../../../../wire/tls/failure-log.js";
-import { ErrorCode } from "../../../protocol/error-codes.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { type Outcome, shown } from "../refusal.js";
-import { type ConfigEdit, ConfigOperation } from "./config-change.js";
-import { TOPIC_CONFIGS, type TopicState } from "./topic-configs.js";
+import { hostOf } from "../../../../../base/address.ts";
+import { limitFailureLog } from "../../../../../wire/tls/failure-log.ts";
+import { ErrorCode } from "../../../protocol/error-codes.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { type Outcome, shown } from "../refusal.ts";
+import { type ConfigEdit, ConfigOperation } from "./config-change.ts";
+import { TOPIC_CONFIGS, type TopicState } from "./topic-configs.ts";
 
 export interface ConfigLog {
   /**

@@ -1,4 +1,4 @@
-import { refuse } from "../refusal.js";
+import { refuse } from "../refusal.ts";
 
 /** The numbers of the protocol. */
 const KINDS: Readonly<Record<number, "topic" | "broker" | "group">> = { 2: "topic", 4: "broker", 32: "group" };

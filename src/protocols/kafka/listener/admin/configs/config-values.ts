@@ -1,6 +1,6 @@
 /** Parsers for the values of Kafka's configurations. Each refuses with INVALID_CONFIG. */
-import { type NumberBounds, nearest } from "../../../../../base/topics/number-bounds.js";
-import { refuse, shown } from "../refusal.js";
+import { type NumberBounds, nearest } from "../../../../../base/topics/number-bounds.ts";
+import { refuse, shown } from "../refusal.ts";
 
 /** Java's `Long.MAX_VALUE`, which means "never" in Kafka's settings. */
 export const LONG_MAX = "9223372036854775807";

@@ -1,13 +1,13 @@
-import type { DescribeConfigsRequest, DescribeConfigsResponse } from "../../../protocol/generated/describe-configs.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, checkCount, distinct, ITEMS_MAX } from "../admin-steps.js";
-import { needConfigs } from "../finer-rights.js";
-import { outcomeOf, refuse, SUCCESS, shown } from "../refusal.js";
-import { userTopic } from "../topics/user-topic.js";
-import { brokerEntries } from "./broker-entries.js";
-import { type ConfigEntry, defaultsOf, isDefault, topicEntries } from "./config-entries.js";
-import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.js";
-import { groupEntries } from "./group-configs.js";
+import type { DescribeConfigsRequest, DescribeConfigsResponse } from "../../../protocol/generated/describe-configs.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { answerEach, checkCount, distinct, ITEMS_MAX } from "../admin-steps.ts";
+import { needConfigs } from "../finer-rights.ts";
+import { outcomeOf, refuse, SUCCESS, shown } from "../refusal.ts";
+import { userTopic } from "../topics/user-topic.ts";
+import { brokerEntries } from "./broker-entries.ts";
+import { type ConfigEntry, defaultsOf, isDefault, topicEntries } from "./config-entries.ts";
+import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.ts";
+import { groupEntries } from "./group-configs.ts";
 
 export async function describeConfigs(
   edge: KafkaEdge,

@@ -1,20 +1,20 @@
 /** The configurations of the resource type GROUP. Only share groups have any. */
 
-import { maySee } from "../../../../../base/call-context.js";
-import { checkQueueGroupName } from "../../../../../base/names.js";
-import { SHARE_CONFIGS } from "../../../../../base/queues/share-configs.js";
-import { SHARE_DEFAULTS, type ShareSettings } from "../../../../../base/queues/share-settings.js";
-import type { TopicInfo } from "../../../../../core/cluster/view.js";
-import { audited } from "../../../../../server/routing/audited.js";
-import { changeShareSettings, newestShareSettings } from "../../../../../server/routing/queues/share-settings.js";
-import type { Routing } from "../../../../../server/routing/routing.js";
-import type { KafkaCall } from "../../server/api.js";
-import { needJobs, queueGroupsOf } from "../../share-groups/share-group.js";
-import { needToAlter } from "../finer-rights.js";
-import { refuse, shortened, shown } from "../refusal.js";
-import { type ConfigEdit, ConfigOperation } from "./config-change.js";
-import type { ConfigEntry } from "./config-entries.js";
-import { ConfigType } from "./topic-configs.js";
+import { maySee } from "../../../../../base/call-context.ts";
+import { checkQueueGroupName } from "../../../../../base/names.ts";
+import { SHARE_CONFIGS } from "../../../../../base/queues/share-configs.ts";
+import { SHARE_DEFAULTS, type ShareSettings } from "../../../../../base/queues/share-settings.ts";
+import type { TopicInfo } from "../../../../../core/cluster/view.ts";
+import { audited } from "../../../../../server/routing/audited.ts";
+import { changeShareSettings, newestShareSettings } from "../../../../../server/routing/queues/share-settings.ts";
+import type { Routing } from "../../../../../server/routing/routing.ts";
+import type { KafkaCall } from "../../server/api.ts";
+import { needJobs, queueGroupsOf } from "../../share-groups/share-group.ts";
+import { needToAlter } from "../finer-rights.ts";
+import { refuse, shortened, shown } from "../refusal.ts";
+import { type ConfigEdit, ConfigOperation } from "./config-change.ts";
+import type { ConfigEntry } from "./config-entries.ts";
+import { ConfigType } from "./topic-configs.ts";
 
 /** The numbers of the protocol. */
 const Source = { default: 5, group: 8 } as const;

@@ -4,12 +4,12 @@
  * API shows without that API knowing Kafka's names.
  */
 
-import { QuireError } from "../../../../../base/errors.js";
-import { features, supports } from "../../../../../base/feature-level.js";
-import { isLarge } from "../../../../../base/topics/size-limits.js";
-import { type ConfigEdit, ConfigOperation, changeOf, editedList } from "./config-change.js";
-import type { Given } from "./config-values.js";
-import { type ConfigChange, TIER_CONFIGS, TOPIC_CONFIGS, type TopicConfig, type TopicState } from "./topic-configs.js";
+import { QuireError } from "../../../../../base/errors.ts";
+import { features, supports } from "../../../../../base/feature-level.ts";
+import { isLarge } from "../../../../../base/topics/size-limits.ts";
+import { type ConfigEdit, ConfigOperation, changeOf, editedList } from "./config-change.ts";
+import type { Given } from "./config-values.ts";
+import { type ConfigChange, TIER_CONFIGS, TOPIC_CONFIGS, type TopicConfig, type TopicState } from "./topic-configs.ts";
 
 /**
  * Only lists of throttled replicas are longer. They have no effect, and a refusal would fail the reassignment that sets

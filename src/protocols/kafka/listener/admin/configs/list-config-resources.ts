@@ -1,12 +1,12 @@
-import { maySee } from "../../../../../base/call-context.js";
+import { maySee } from "../../../../../base/call-context.ts";
 import type {
   ListConfigResourcesRequest,
   ListConfigResourcesResponse,
-} from "../../../protocol/generated/list-config-resources.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { toErrorCode } from "../../server/to-error-code.js";
-import { flatMapAll } from "../admin-steps.js";
-import { needConfigs } from "../finer-rights.js";
+} from "../../../protocol/generated/list-config-resources.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { toErrorCode } from "../../server/to-error-code.ts";
+import { flatMapAll } from "../admin-steps.ts";
+import { needConfigs } from "../finer-rights.ts";
 
 const ResourceType = { topic: 2, broker: 4, clientMetrics: 16, group: 32 } as const;
 

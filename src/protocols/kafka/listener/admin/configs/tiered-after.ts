@@ -1,4 +1,4 @@
-import { refuseValue } from "./config-values.js";
+import { refuseValue } from "./config-values.ts";
 
 export const ENABLE = "remote.storage.enable";
 export const COPY_DISABLE = "remote.log.copy.disable";

@@ -1,14 +1,14 @@
 /** Kafka's topic configurations, and what each means in Quire. docs/reference/kafka.md has the same facts for users. */
 
-import { limits } from "../../../../../base/limits.js";
-import { KafkaBatchAt } from "../../../../../base/records/kafka-batch.js";
-import { type Cleanup, tombstoneRetentionOf } from "../../../../../base/topics/cleanup.js";
-import { nearest } from "../../../../../base/topics/number-bounds.js";
-import { majority } from "../../../../../base/topics/quorum-settings.js";
-import { topicBounds, usesAppendTime } from "../../../../../base/topics/topic-settings.js";
-import type { TopicChange, TopicSettings, TopicSpec } from "../../../../../core/cluster/view.js";
-import { type Given, LONG_MAX, limitOrZero, listOf, oneOf, refuseValue, wholeNumber } from "./config-values.js";
-import { COPY_DISABLE, DELETE_ON_DISABLE, ENABLE } from "./tiered-after.js";
+import { limits } from "../../../../../base/limits.ts";
+import { KafkaBatchAt } from "../../../../../base/records/kafka-batch.ts";
+import { type Cleanup, tombstoneRetentionOf } from "../../../../../base/topics/cleanup.ts";
+import { nearest } from "../../../../../base/topics/number-bounds.ts";
+import { majority } from "../../../../../base/topics/quorum-settings.ts";
+import { topicBounds, usesAppendTime } from "../../../../../base/topics/topic-settings.ts";
+import type { TopicChange, TopicSettings, TopicSpec } from "../../../../../core/cluster/view.ts";
+import { type Given, LONG_MAX, limitOrZero, listOf, oneOf, refuseValue, wholeNumber } from "./config-values.ts";
+import { COPY_DISABLE, DELETE_ON_DISABLE, ENABLE } from "./tiered-after.ts";
 
 export type TopicState = Pick<TopicSpec, "replicas" | "writeQuorum" | "settings">;
 export type ConfigChange = Pick<TopicChange, "writeQuorum" | "settings">;

@@ -1,16 +1,16 @@
-import type { TopicPartition } from "../../../../../core/cluster/view.js";
-import { audited } from "../../../../../server/routing/audited.js";
-import type { Routing } from "../../../../../server/routing/routing.js";
-import { endTransaction } from "../../../../../server/routing/transactions/transaction-steps.js";
+import type { TopicPartition } from "../../../../../core/cluster/view.ts";
+import { audited } from "../../../../../server/routing/audited.ts";
+import type { Routing } from "../../../../../server/routing/routing.ts";
+import { endTransaction } from "../../../../../server/routing/transactions/transaction-steps.ts";
 import type {
   WritableTxnMarker,
   WriteTxnMarkersRequest,
   WriteTxnMarkersResponse,
-} from "../../../protocol/generated/write-txn-markers.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, checkCount, need } from "../admin-steps.js";
-import { byTopic, namedPartitions, userPartition } from "../named-partitions.js";
-import { outcomeOf, refuse, shortened } from "../refusal.js";
+} from "../../../protocol/generated/write-txn-markers.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { answerEach, checkCount, need } from "../admin-steps.ts";
+import { byTopic, namedPartitions, userPartition } from "../named-partitions.ts";
+import { outcomeOf, refuse, shortened } from "../refusal.ts";
 
 /**
  * WriteTxnMarkers, as the tools of operators send it. A marker in one partition would let the rest of its transaction

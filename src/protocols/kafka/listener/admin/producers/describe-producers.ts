@@ -1,12 +1,12 @@
-import { MIB } from "../../../../../base/limits.js";
+import { MIB } from "../../../../../base/limits.ts";
 import type {
   DescribeProducersRequest,
   DescribeProducersResponse,
-} from "../../../protocol/generated/describe-producers.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, need } from "../admin-steps.js";
-import { byTopic, namedPartitions, userPartition } from "../named-partitions.js";
-import { outcomeOf } from "../refusal.js";
+} from "../../../protocol/generated/describe-producers.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { answerEach, need } from "../admin-steps.ts";
+import { byTopic, namedPartitions, userPartition } from "../named-partitions.ts";
+import { outcomeOf } from "../refusal.ts";
 
 /** The partitions of a request share this limit. It covers about 2,000 producers. */
 const READ_BYTES_MAX = 64 * MIB;

@@ -1,26 +1,26 @@
 /** ListTransactions and DescribeTransactions. Each broker answers for the coordinators that it leads. */
-import { maySee } from "../../../../../base/call-context.js";
-import { QuireError } from "../../../../../base/errors.js";
-import { replicaSetId } from "../../../../../base/ids.js";
-import { runSliced } from "../../../../../base/scheduler/sliced.js";
-import { COORDINATOR_TOPIC, isInternalTopic } from "../../../../../base/topics/coordinator-topic.js";
-import { hasBegun, type TransactionalId } from "../../../../../core/broker/kafka-transactions/transactional-ids.js";
-import type { Routing } from "../../../../../server/routing/routing.js";
-import { ErrorCode } from "../../../protocol/error-codes.js";
+import { maySee } from "../../../../../base/call-context.ts";
+import { QuireError } from "../../../../../base/errors.ts";
+import { replicaSetId } from "../../../../../base/ids.ts";
+import { runSliced } from "../../../../../base/scheduler/sliced.ts";
+import { COORDINATOR_TOPIC, isInternalTopic } from "../../../../../base/topics/coordinator-topic.ts";
+import { hasBegun, type TransactionalId } from "../../../../../core/broker/kafka-transactions/transactional-ids.ts";
+import type { Routing } from "../../../../../server/routing/routing.ts";
+import { ErrorCode } from "../../../protocol/error-codes.ts";
 import type {
   DescribeTransactionsRequest,
   DescribeTransactionsResponse,
-} from "../../../protocol/generated/describe-transactions.js";
+} from "../../../protocol/generated/describe-transactions.ts";
 import type {
   ListTransactionsRequest,
   ListTransactionsResponse,
-} from "../../../protocol/generated/list-transactions.js";
-import { checkPattern, TopicPatterns } from "../../consumer-groups/topic-patterns.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { toErrorCode } from "../../server/to-error-code.js";
-import { transactionCoordinatorOf } from "../../transactions/transaction-coordinator.js";
-import { answerEach, checkCount, need } from "../admin-steps.js";
-import { byTopic } from "../named-partitions.js";
+} from "../../../protocol/generated/list-transactions.ts";
+import { checkPattern, TopicPatterns } from "../../consumer-groups/topic-patterns.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { toErrorCode } from "../../server/to-error-code.ts";
+import { transactionCoordinatorOf } from "../../transactions/transaction-coordinator.ts";
+import { answerEach, checkCount, need } from "../admin-steps.ts";
+import { byTopic } from "../named-partitions.ts";
 
 /** Kafka's states. The last two never occur here, but a filter may name them. */
 const STATES = [

@@ -1,20 +1,20 @@
-import { checkOwnedTopicChange } from "../../../../../base/queues/served-queue-guards.js";
-import { checkChosenPlacements } from "../../../../../core/cluster/controller/check-chosen-placements.js";
-import { audited } from "../../../../../server/routing/audited.js";
-import { queueOwning } from "../../../../../server/routing/owner-permissions.js";
-import { updateTopic } from "../../../../../server/routing/topics.js";
+import { checkOwnedTopicChange } from "../../../../../base/queues/served-queue-guards.ts";
+import { checkChosenPlacements } from "../../../../../core/cluster/controller/check-chosen-placements.ts";
+import { audited } from "../../../../../server/routing/audited.ts";
+import { queueOwning } from "../../../../../server/routing/owner-permissions.ts";
+import { updateTopic } from "../../../../../server/routing/topics.ts";
 import type {
   CreatePartitionsRequest,
   CreatePartitionsResponse,
   CreatePartitionsTopic,
-} from "../../../protocol/generated/create-partitions.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, checkCount, distinct, refuseRepeated } from "../admin-steps.js";
-import { needToAlter } from "../finer-rights.js";
-import { refuse, SUCCESS, shortened } from "../refusal.js";
-import { topicOutcomeOf } from "./topic-outcome.js";
-import { checkPartitionCount, placementsOf } from "./topic-request.js";
-import { userTopic } from "./user-topic.js";
+} from "../../../protocol/generated/create-partitions.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { answerEach, checkCount, distinct, refuseRepeated } from "../admin-steps.ts";
+import { needToAlter } from "../finer-rights.ts";
+import { refuse, SUCCESS, shortened } from "../refusal.ts";
+import { topicOutcomeOf } from "./topic-outcome.ts";
+import { checkPartitionCount, placementsOf } from "./topic-request.ts";
+import { userTopic } from "./user-topic.ts";
 
 export async function createPartitions(
   edge: KafkaEdge,

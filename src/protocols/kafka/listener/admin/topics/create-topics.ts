@@ -1,24 +1,24 @@
-import { QuireError, type Reason } from "../../../../../base/errors.js";
-import { isTopicName } from "../../../../../base/names.js";
-import { audited } from "../../../../../server/routing/audited.js";
-import { checkReady, createTopic } from "../../../../../server/routing/topics.js";
-import { ZERO_UUID } from "../../../protocol/empty-values.js";
-import { ErrorCode } from "../../../protocol/error-codes.js";
+import { QuireError, type Reason } from "../../../../../base/errors.ts";
+import { isTopicName } from "../../../../../base/names.ts";
+import { audited } from "../../../../../server/routing/audited.ts";
+import { checkReady, createTopic } from "../../../../../server/routing/topics.ts";
+import { ZERO_UUID } from "../../../protocol/empty-values.ts";
+import { ErrorCode } from "../../../protocol/error-codes.ts";
 import type {
   CreatableTopic,
   CreatableTopicResult,
   CreateTopicsRequest,
   CreateTopicsResponse,
-} from "../../../protocol/generated/create-topics.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, checkCount, distinct, refuseOperation, refuseRepeated } from "../admin-steps.js";
-import { auditedConfigs } from "../configs/config-change.js";
-import { defaultsOf, topicEntries } from "../configs/config-entries.js";
-import type { ConfigLog } from "../configs/config-log.js";
-import { callToCreate, seesConfigs } from "../finer-rights.js";
-import { SUCCESS, shortened } from "../refusal.js";
-import { topicOutcomeOf } from "./topic-outcome.js";
-import { editsOf, topicRequestOf } from "./topic-request.js";
+} from "../../../protocol/generated/create-topics.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { answerEach, checkCount, distinct, refuseOperation, refuseRepeated } from "../admin-steps.ts";
+import { auditedConfigs } from "../configs/config-change.ts";
+import { defaultsOf, topicEntries } from "../configs/config-entries.ts";
+import type { ConfigLog } from "../configs/config-log.ts";
+import { callToCreate, seesConfigs } from "../finer-rights.ts";
+import { SUCCESS, shortened } from "../refusal.ts";
+import { topicOutcomeOf } from "./topic-outcome.ts";
+import { editsOf, topicRequestOf } from "./topic-request.ts";
 
 const PRECEDING: ReadonlySet<Reason> = new Set(["TOPIC_ALREADY_EXISTS", "PERMISSION_DENIED"]);
 

@@ -1,17 +1,17 @@
-import { QuireError } from "../../../../../base/errors.js";
-import { type Offset, offset as toOffset } from "../../../../../base/ids.js";
-import { hasRetention } from "../../../../../base/topics/cleanup.js";
-import type { TopicInfo, TopicPartition } from "../../../../../core/cluster/view.js";
-import { audited } from "../../../../../server/routing/audited.js";
-import { listOffsets } from "../../../../../server/routing/list-offsets.js";
-import { newestTopic } from "../../../../../server/routing/newest-topic.js";
-import type { Routing } from "../../../../../server/routing/routing.js";
-import { trim } from "../../../../../server/routing/topics.js";
-import type { DeleteRecordsRequest, DeleteRecordsResponse } from "../../../protocol/generated/delete-records.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, checkCount, need } from "../admin-steps.js";
-import { outcomeOf, refuse, shortened } from "../refusal.js";
-import { userTopic } from "./user-topic.js";
+import { QuireError } from "../../../../../base/errors.ts";
+import { type Offset, offset as toOffset } from "../../../../../base/ids.ts";
+import { hasRetention } from "../../../../../base/topics/cleanup.ts";
+import type { TopicInfo, TopicPartition } from "../../../../../core/cluster/view.ts";
+import { audited } from "../../../../../server/routing/audited.ts";
+import { listOffsets } from "../../../../../server/routing/list-offsets.ts";
+import { newestTopic } from "../../../../../server/routing/newest-topic.ts";
+import type { Routing } from "../../../../../server/routing/routing.ts";
+import { trim } from "../../../../../server/routing/topics.ts";
+import type { DeleteRecordsRequest, DeleteRecordsResponse } from "../../../protocol/generated/delete-records.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { answerEach, checkCount, need } from "../admin-steps.ts";
+import { outcomeOf, refuse, shortened } from "../refusal.ts";
+import { userTopic } from "./user-topic.ts";
 
 /** The offset that asks to delete all records. */
 const HIGH_WATERMARK = -1;

@@ -1,18 +1,18 @@
-import { maySee } from "../../../../../base/call-context.js";
-import { checkTopicName } from "../../../../../base/names.js";
-import { audited } from "../../../../../server/routing/audited.js";
-import { checkReady, deleteTopic } from "../../../../../server/routing/topics.js";
-import { ZERO_UUID } from "../../../protocol/empty-values.js";
+import { maySee } from "../../../../../base/call-context.ts";
+import { checkTopicName } from "../../../../../base/names.ts";
+import { audited } from "../../../../../server/routing/audited.ts";
+import { checkReady, deleteTopic } from "../../../../../server/routing/topics.ts";
+import { ZERO_UUID } from "../../../protocol/empty-values.ts";
 import type {
   DeletableTopicResult,
   DeleteTopicState,
   DeleteTopicsRequest,
   DeleteTopicsResponse,
-} from "../../../protocol/generated/delete-topics.js";
-import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
-import { refuse, SUCCESS, shortened } from "../refusal.js";
-import { topicOutcomeOf } from "./topic-outcome.js";
+} from "../../../protocol/generated/delete-topics.ts";
+import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
+import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.ts";
+import { refuse, SUCCESS, shortened } from "../refusal.ts";
+import { topicOutcomeOf } from "./topic-outcome.ts";
 
 export async function deleteTopics(
   edge: KafkaEdge,

@@ -1,6 +1,6 @@
-import { QuireError } from "../../../../../base/errors.js";
-import { ErrorCode } from "../../../protocol/error-codes.js";
-import { type Outcome, outcomeOf } from "../refusal.js";
+import { QuireError } from "../../../../../base/errors.ts";
+import { ErrorCode } from "../../../protocol/error-codes.ts";
+import { type Outcome, outcomeOf } from "../refusal.ts";
 
 const BY_FIELD: Readonly<Record<string, number>> = {
   partitions: ErrorCode.INVALID_PARTITIONS,

@@ -1,14 +1,14 @@
 /** Converts what Kafka's clients say about new topics and partitions. */
-import type { NodeId } from "../../../../../base/ids.js";
-import { limits } from "../../../../../base/limits.js";
-import { checkTopicName } from "../../../../../base/names.js";
-import type { TopicRequest } from "../../../../../core/cluster/view.js";
-import type { CreatableTopic } from "../../../protocol/generated/create-topics.js";
-import { KAFKA_INTERNAL_TOPICS } from "../../server/kafka-internal-topics.js";
-import { type ConfigEdit, ConfigOperation } from "../configs/config-change.js";
-import { keepingChangeOf } from "../configs/kept-configs.js";
-import { type ClusterDefaults, defaultState } from "../configs/topic-configs.js";
-import { refuse } from "../refusal.js";
+import type { NodeId } from "../../../../../base/ids.ts";
+import { limits } from "../../../../../base/limits.ts";
+import { checkTopicName } from "../../../../../base/names.ts";
+import type { TopicRequest } from "../../../../../core/cluster/view.ts";
+import type { CreatableTopic } from "../../../protocol/generated/create-topics.ts";
+import { KAFKA_INTERNAL_TOPICS } from "../../server/kafka-internal-topics.ts";
+import { type ConfigEdit, ConfigOperation } from "../configs/config-change.ts";
+import { keepingChangeOf } from "../configs/kept-configs.ts";
+import { type ClusterDefaults, defaultState } from "../configs/topic-configs.ts";
+import { refuse } from "../refusal.ts";
 
 /** Asks for the default number of partitions or replicas. */
 const DEFAULT = -1;

@@ -1,8 +1,8 @@
-import type { CallContext } from "../../../../../base/call-context.js";
-import { checkTopicName } from "../../../../../base/names.js";
-import type { TopicInfo } from "../../../../../core/cluster/view.js";
-import type { Routing } from "../../../../../server/routing/routing.js";
-import { findTopic } from "../../../../../server/routing/topics.js";
+import type { CallContext } from "../../../../../base/call-context.ts";
+import { checkTopicName } from "../../../../../base/names.ts";
+import type { TopicInfo } from "../../../../../core/cluster/view.ts";
+import type { Routing } from "../../../../../server/routing/routing.ts";
+import { findTopic } from "../../../../../server/routing/topics.ts";
 
 /**
  * The check of the name keeps internal topics out of reach, which the cluster view also knows.

@@ -1,8 +1,8 @@
 /** The checks of a JoinGroup request that change nothing. */
-import { kafkaGroupLimits } from "../../../../../base/limits.js";
-import type { Refusal } from "../kafka-groups-port.js";
-import type { JoinRequest } from "./classic-port.js";
-import { profileBytes, type Roster } from "./roster.js";
+import { kafkaGroupLimits } from "../../../../../base/limits.ts";
+import type { Refusal } from "../kafka-groups-port.ts";
+import type { JoinRequest } from "./classic-port.ts";
+import { profileBytes, type Roster } from "./roster.ts";
 
 const { idBytes, memberBytesPerGroup, membersPerGroup, protocolsPerMember, sessionTimeoutMsMax, sessionTimeoutMsMin } =
   kafkaGroupLimits;

@@ -1,5 +1,5 @@
-import type { JoinAnswer, SavedGroup, SyncAnswer } from "./classic-port.js";
-import type { Ticket } from "./roster.js";
+import type { JoinAnswer, SavedGroup, SyncAnswer } from "./classic-port.ts";
+import type { Ticket } from "./roster.ts";
 
 /** Why a group is stored. It comes back with the outcome. */
 export type SaveCause =

@@ -11,10 +11,10 @@
  * Cooperative rebalancing needs nothing more: its members keep their partitions while they join, and start a second
  * rebalance themselves.
  */
-import { sumOf } from "../../../../../base/algorithms/sum-of.js";
-import type { Committer, Refusal } from "../kafka-groups-port.js";
-import { checkGroupBytes, checkJoin } from "./check-join.js";
-import type { ClassicEffect, SaveCause } from "./classic-effects.js";
+import { sumOf } from "../../../../../base/algorithms/sum-of.ts";
+import type { Committer, Refusal } from "../kafka-groups-port.ts";
+import { checkGroupBytes, checkJoin } from "./check-join.ts";
+import type { ClassicEffect, SaveCause } from "./classic-effects.ts";
 import type {
   JoinAnswer,
   Joined,
@@ -25,8 +25,8 @@ import type {
   SavedGroup,
   SyncAnswer,
   SyncRequest,
-} from "./classic-port.js";
-import { areSameProtocols, type Member, metadataFor, Roster, type Ticket } from "./roster.js";
+} from "./classic-port.ts";
+import { areSameProtocols, type Member, metadataFor, Roster, type Ticket } from "./roster.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 /**

@@ -1,14 +1,14 @@
-import { unreachable } from "../../../../../base/assert.js";
-import { QuireError } from "../../../../../base/errors.js";
-import { SessionTimer } from "../../../../../core/broker/groups/session-timer.js";
-import type { ChildWaits, WaitingMembers } from "../child-waits.js";
-import { type Reader, shortClientId } from "../fetch-progress.js";
-import type { Committer, KafkaGroupState, Refusal } from "../kafka-groups-port.js";
-import type { Membership, MembershipHost } from "../membership.js";
-import type { StoredMembership } from "../stored-group.js";
-import { joinGrowth } from "./check-join.js";
-import type { ClassicEffect, SaveCause } from "./classic-effects.js";
-import { ClassicGroup } from "./classic-group.js";
+import { unreachable } from "../../../../../base/assert.ts";
+import { QuireError } from "../../../../../base/errors.ts";
+import { SessionTimer } from "../../../../../core/broker/groups/session-timer.ts";
+import type { ChildWaits, WaitingMembers } from "../child-waits.ts";
+import { type Reader, shortClientId } from "../fetch-progress.ts";
+import type { Committer, KafkaGroupState, Refusal } from "../kafka-groups-port.ts";
+import type { Membership, MembershipHost } from "../membership.ts";
+import type { StoredMembership } from "../stored-group.ts";
+import { joinGrowth } from "./check-join.ts";
+import type { ClassicEffect, SaveCause } from "./classic-effects.ts";
+import { ClassicGroup } from "./classic-group.ts";
 import type {
   ClassicHead,
   ClassicMember,
@@ -20,9 +20,9 @@ import type {
   SavedGroup,
   SyncAnswer,
   SyncRequest,
-} from "./classic-port.js";
-import { assignedPartitions, subscribedTopics, withoutPartitions } from "./consumer-bytes.js";
-import { type Member, metadataFor, type Ticket } from "./roster.js";
+} from "./classic-port.ts";
+import { assignedPartitions, subscribedTopics, withoutPartitions } from "./consumer-bytes.ts";
+import { type Member, metadataFor, type Ticket } from "./roster.ts";
 
 /**
  * A client id may have 32,767 bytes. A member id with all of them would not fit into a response, nor into the memory

@@ -1,5 +1,5 @@
 /** The requests and answers of the classic protocol. */
-import type { Refusal } from "../kafka-groups-port.js";
+import type { Refusal } from "../kafka-groups-port.ts";
 
 /** Bytes that only members understand, in base64. Unlike a slice, a text does not keep its request in memory. */
 export type Opaque = string;

@@ -3,9 +3,9 @@
  * of topics. In an assignment, each topic has a list of partitions. Lists have an int32 length, names an int16 length,
  * and all numbers are big-endian.
  */
-import { zeroedBuffer } from "../../../../../base/own-buffer.js";
-import type { TopicPartition } from "../../../../../core/cluster/view.js";
-import type { Opaque } from "./classic-port.js";
+import { zeroedBuffer } from "../../../../../base/own-buffer.ts";
+import type { TopicPartition } from "../../../../../core/cluster/view.ts";
+import type { Opaque } from "./classic-port.ts";
 
 /** Returns undefined if the bytes are not a subscription. */
 export const subscribedTopics = (metadata: Opaque): string[] | undefined =>

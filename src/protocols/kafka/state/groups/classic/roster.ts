@@ -1,6 +1,6 @@
-import { sumOf } from "../../../../../base/algorithms/sum-of.js";
-import type { Refusal } from "../kafka-groups-port.js";
-import type { MemberName, MemberProfile, Opaque, Protocol } from "./classic-port.js";
+import { sumOf } from "../../../../../base/algorithms/sum-of.ts";
+import type { Refusal } from "../kafka-groups-port.ts";
+import type { MemberName, MemberProfile, Opaque, Protocol } from "./classic-port.ts";
 
 /** Identifies a request that waits for its answer. */
 export type Ticket = number;

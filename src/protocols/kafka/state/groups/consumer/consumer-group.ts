@@ -2,7 +2,7 @@
  * The replicated state of a group of Kafka's consumer protocol (KIP-848). Values are never changed in place, so
  * unchanged parts are equal by reference.
  */
-import { NO_PARTITIONS, type PartitionSet } from "./partition-set.js";
+import { NO_PARTITIONS, type PartitionSet } from "./partition-set.ts";
 
 export const ASSIGNORS = ["uniform", "range"] as const;
 export type Assignor = (typeof ASSIGNORS)[number];

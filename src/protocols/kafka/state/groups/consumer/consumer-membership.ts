@@ -1,14 +1,14 @@
-import { QuireError } from "../../../../../base/errors.js";
-import { kafkaGroupLimits } from "../../../../../base/limits.js";
-import { runSliced } from "../../../../../base/scheduler/sliced.js";
-import { SessionTimer } from "../../../../../core/broker/groups/session-timer.js";
-import type { TopicPartition } from "../../../../../core/cluster/view.js";
-import type { ChildWaits } from "../child-waits.js";
-import { type Reader, shortClientId } from "../fetch-progress.js";
-import type { Committer, KafkaGroupDescription, KafkaGroupState, Refusal } from "../kafka-groups-port.js";
-import type { Membership, MembershipHost } from "../membership.js";
-import type { StoredMembership } from "../stored-group.js";
-import { AWAY, type ConsumerGroup, EMPTY_GROUP, subscriptionOf } from "./consumer-group.js";
+import { QuireError } from "../../../../../base/errors.ts";
+import { kafkaGroupLimits } from "../../../../../base/limits.ts";
+import { runSliced } from "../../../../../base/scheduler/sliced.ts";
+import { SessionTimer } from "../../../../../core/broker/groups/session-timer.ts";
+import type { TopicPartition } from "../../../../../core/cluster/view.ts";
+import type { ChildWaits } from "../child-waits.ts";
+import { type Reader, shortClientId } from "../fetch-progress.ts";
+import type { Committer, KafkaGroupDescription, KafkaGroupState, Refusal } from "../kafka-groups-port.ts";
+import type { Membership, MembershipHost } from "../membership.ts";
+import type { StoredMembership } from "../stored-group.ts";
+import { AWAY, type ConsumerGroup, EMPTY_GROUP, subscriptionOf } from "./consumer-group.ts";
 import {
   type Accepted,
   type Decided,
@@ -18,11 +18,11 @@ import {
   mayCommit,
   removeMembers,
   senderNames,
-} from "./heartbeat.js";
-import { MemberDeadlines } from "./member-deadlines.js";
-import { isSameSet, type PartitionSet, union } from "./partition-set.js";
-import type { Topics } from "./retarget.js";
-import { bytesOf, changeOf, groupFrom, PROTOCOL_TYPE } from "./stored-form.js";
+} from "./heartbeat.ts";
+import { MemberDeadlines } from "./member-deadlines.ts";
+import { isSameSet, type PartitionSet, union } from "./partition-set.ts";
+import type { Topics } from "./retarget.ts";
+import { bytesOf, changeOf, groupFrom, PROTOCOL_TYPE } from "./stored-form.ts";
 
 export interface HeartbeatAnswer {
   readonly epoch: number;

@@ -1,7 +1,7 @@
 /** Decides what heartbeats do to a group. The functions here change nothing: they return the next state. */
-import { kafkaGroupLimits } from "../../../../../base/limits.js";
-import type { Sliced } from "../../../../../base/scheduler/sliced.js";
-import type { Committer, Refusal } from "../kafka-groups-port.js";
+import { kafkaGroupLimits } from "../../../../../base/limits.ts";
+import type { Sliced } from "../../../../../base/scheduler/sliced.ts";
+import type { Committer, Refusal } from "../kafka-groups-port.ts";
 import {
   AWAY,
   type ConsumerGroup,
@@ -16,10 +16,10 @@ import {
   subscriptionOf,
   withMember,
   withoutMembers,
-} from "./consumer-group.js";
-import { intersection, isSameSet, isSubset, NO_PARTITIONS, type PartitionSet, union } from "./partition-set.js";
-import { type Claim, reconcile } from "./reconcile.js";
-import { isSameShape, retarget, type Topics } from "./retarget.js";
+} from "./consumer-group.ts";
+import { intersection, isSameSet, isSubset, NO_PARTITIONS, type PartitionSet, union } from "./partition-set.ts";
+import { type Claim, reconcile } from "./reconcile.ts";
+import { isSameShape, retarget, type Topics } from "./retarget.ts";
 
 export interface Heartbeat extends Claim {
   readonly memberId: string;

@@ -1,5 +1,5 @@
-import type { ConsumerGroup } from "./consumer-group.js";
-import { isEmpty, type PartitionSet } from "./partition-set.js";
+import type { ConsumerGroup } from "./consumer-group.ts";
+import { isEmpty, type PartitionSet } from "./partition-set.ts";
 
 interface Times {
   heardMs: number;

@@ -1,4 +1,4 @@
-import { type ConsumerGroup, type Holding, JOIN, type Member } from "./consumer-group.js";
+import { type ConsumerGroup, type Holding, JOIN, type Member } from "./consumer-group.ts";
 import {
   difference,
   intersection,
@@ -8,7 +8,7 @@ import {
   overlap,
   type PartitionSet,
   union,
-} from "./partition-set.js";
+} from "./partition-set.ts";
 
 /** What a heartbeat says about the member's side. */
 export interface Claim {

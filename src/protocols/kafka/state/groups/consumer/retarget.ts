@@ -1,7 +1,7 @@
-import type { ReplicaSetId } from "../../../../../base/ids.js";
-import type { Sliced } from "../../../../../base/scheduler/sliced.js";
-import { assign, type MemberClass } from "../../../../../core/broker/groups/assignment.js";
-import type { PartitionInfo } from "../../../../../core/cluster/view.js";
+import type { ReplicaSetId } from "../../../../../base/ids.ts";
+import type { Sliced } from "../../../../../base/scheduler/sliced.ts";
+import { assign, type MemberClass } from "../../../../../core/broker/groups/assignment.ts";
+import type { PartitionInfo } from "../../../../../core/cluster/view.ts";
 import {
   type Assignor,
   AWAY,
@@ -10,8 +10,8 @@ import {
   matchKey,
   subscriptionOf,
   type TopicShape,
-} from "./consumer-group.js";
-import { intersection, isSameSet, isSubset, type PartitionSet, partitionSet } from "./partition-set.js";
+} from "./consumer-group.ts";
+import { intersection, isSameSet, isSubset, type PartitionSet, partitionSet } from "./partition-set.ts";
 
 export interface AssignedTopic extends TopicShape {
   readonly assignments: readonly Pick<PartitionInfo, "partition" | "replicaSetId">[];

@@ -1,8 +1,8 @@
 /** Converts a group to the JSON that its coordinator stores, and back. */
-import { sumOf } from "../../../../../base/algorithms/sum-of.js";
-import type { MembersChange } from "../group-steps.js";
-import { memberBytes, type StoredMembership } from "../stored-group.js";
-import type { ConsumerGroup, Member, TopicShape } from "./consumer-group.js";
+import { sumOf } from "../../../../../base/algorithms/sum-of.ts";
+import type { MembersChange } from "../group-steps.ts";
+import { memberBytes, type StoredMembership } from "../stored-group.ts";
+import type { ConsumerGroup, Member, TopicShape } from "./consumer-group.ts";
 
 interface Head extends Pick<ConsumerGroup, "epoch" | "assignor"> {
   readonly topics: readonly TopicShape[];

@@ -1,10 +1,10 @@
-import type { Sliced } from "../../../../../base/scheduler/sliced.js";
-import type { Subscription, Track } from "../match-list.js";
-import type { SharedGroup } from "../shared-groups.js";
-import type { Scan } from "../steps.js";
-import type { StoredSession } from "../stored-session.js";
-import type { Tables } from "../tables.js";
-import { type RowOf, type SavedCut, type SavedRow, savedLimits } from "./saved-rows.js";
+import type { Sliced } from "../../../../../base/scheduler/sliced.ts";
+import type { Subscription, Track } from "../match-list.ts";
+import type { SharedGroup } from "../shared-groups.ts";
+import type { Scan } from "../steps.ts";
+import type { StoredSession } from "../stored-session.ts";
+import type { Tables } from "../tables.ts";
+import { type RowOf, type SavedCut, type SavedRow, savedLimits } from "./saved-rows.ts";
 
 interface Layout {
   readonly sources: readonly RowOf<"source">[];

@@ -1,16 +1,16 @@
-import { unreachable } from "../../../../../base/assert.js";
-import { type ReplicaSetId, replicaSetId } from "../../../../../base/ids.js";
-import type { Sliced } from "../../../../../base/scheduler/sliced.js";
-import type { Backlogs } from "../backlogs.js";
-import { type Deliveries, weightOf } from "../deliveries.js";
-import type { Ledger } from "../ledger.js";
-import type { Subscriber, Subscription } from "../match-list.js";
-import type { SessionTable } from "../session-table.js";
-import type { Member, SharedGroups } from "../shared-groups.js";
-import type { InflightMessage, Place } from "../steps.js";
-import { packetIdOf, type StoredSession } from "../stored-session.js";
-import type { RestoredPartition } from "./restore-steps.js";
-import type { RowOf, SavedCut, SavedRow } from "./saved-rows.js";
+import { unreachable } from "../../../../../base/assert.ts";
+import { type ReplicaSetId, replicaSetId } from "../../../../../base/ids.ts";
+import type { Sliced } from "../../../../../base/scheduler/sliced.ts";
+import type { Backlogs } from "../backlogs.ts";
+import { type Deliveries, weightOf } from "../deliveries.ts";
+import type { Ledger } from "../ledger.ts";
+import type { Subscriber, Subscription } from "../match-list.ts";
+import type { SessionTable } from "../session-table.ts";
+import type { Member, SharedGroups } from "../shared-groups.ts";
+import type { InflightMessage, Place } from "../steps.ts";
+import { packetIdOf, type StoredSession } from "../stored-session.ts";
+import type { RestoredPartition } from "./restore-steps.ts";
+import type { RowOf, SavedCut, SavedRow } from "./saved-rows.ts";
 
 export interface ImportTarget {
   readonly ledger: Ledger;

@@ -1,8 +1,8 @@
-import { finish, type Sliced } from "../../../../../base/scheduler/sliced.js";
-import type { DropReason } from "../../../model/losses.js";
-import { mqttLimits } from "../../../model/mqtt-limits.js";
-import { type ImportTarget, importRows } from "./import-rows.js";
-import type { RestorePlan } from "./restore-steps.js";
+import { finish, type Sliced } from "../../../../../base/scheduler/sliced.ts";
+import type { DropReason } from "../../../model/losses.ts";
+import { mqttLimits } from "../../../model/mqtt-limits.ts";
+import { type ImportTarget, importRows } from "./import-rows.ts";
+import type { RestorePlan } from "./restore-steps.ts";
 
 const keyOf = ({ origin, pages, partitions, mappingsVersion = 0 }: RestorePlan): string =>
   JSON.stringify([origin, pages, partitions, mappingsVersion]);

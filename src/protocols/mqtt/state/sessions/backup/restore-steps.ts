@@ -1,4 +1,4 @@
-import type { ReplicaSetId } from "../../../../../base/ids.js";
+import type { ReplicaSetId } from "../../../../../base/ids.ts";
 
 export interface RestoredPartition {
   /** The id of its topic in the saved cluster. */

@@ -1,10 +1,10 @@
-import { finish } from "../../../../../base/scheduler/sliced.js";
-import { mqttLimits } from "../../../model/mqtt-limits.js";
-import type { Cut, Refusal, StepOf } from "../steps.js";
-import { type ImportTarget, importRows } from "./import-rows.js";
-import { RestoreDraft } from "./restore-draft.js";
-import type { RestorePlan } from "./restore-steps.js";
-import { savedLimits } from "./saved-rows.js";
+import { finish } from "../../../../../base/scheduler/sliced.ts";
+import { mqttLimits } from "../../../model/mqtt-limits.ts";
+import type { Cut, Refusal, StepOf } from "../steps.ts";
+import { type ImportTarget, importRows } from "./import-rows.ts";
+import { RestoreDraft } from "./restore-draft.ts";
+import type { RestorePlan } from "./restore-steps.ts";
+import { savedLimits } from "./saved-rows.ts";
 
 export interface RestoreState {
   staged?:

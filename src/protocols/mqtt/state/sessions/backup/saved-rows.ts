@@ -2,12 +2,12 @@
  * The sessions of a coordinator in a backup: pages that are JSON lists of rows. Later releases must read this format.
  * Unlike a snapshot, each page can be checked before it is committed, and the snapshot's format stays free to change.
  */
-import { QuireError } from "../../../../../base/errors.js";
-import { KIB, MIB } from "../../../../../base/limits.js";
-import { shown } from "../../../../../base/shown.js";
-import { mqttLimits } from "../../../model/mqtt-limits.js";
-import { filterProblem, isShared, nameProblem, sizeProblem } from "../../../model/names.js";
-import type { Grant } from "../../../model/subscription.js";
+import { QuireError } from "../../../../../base/errors.ts";
+import { KIB, MIB } from "../../../../../base/limits.ts";
+import { shown } from "../../../../../base/shown.ts";
+import { mqttLimits } from "../../../model/mqtt-limits.ts";
+import { filterProblem, isShared, nameProblem, sizeProblem } from "../../../model/names.ts";
+import type { Grant } from "../../../model/subscription.ts";
 
 /** An offset for each of some sources. A source is the id of a partition in the saved cluster. */
 export type SavedCut = readonly (readonly [source: number, offset: number])[];

@@ -1,12 +1,12 @@
-import { type CallContext, countdown, ownCall } from "../../../../../base/call-context.js";
-import { QuireError, toRefusal } from "../../../../../base/errors.js";
-import { limits } from "../../../../../base/limits.js";
-import type { GroupInfo } from "../../../../../core/cluster/group-info.js";
-import { awaitGroups } from "../../../../../server/routing/await-view.js";
-import { showsVersion } from "../../../../../server/routing/newest-group.js";
-import type { GroupAnswer, GroupRequest } from "../../../service/groups/group-request.js";
-import { isRemotingGroup } from "../../../service/groups/members.js";
-import type { RocketmqRouting } from "../../../service/rocketmq-routing.js";
+import { type CallContext, countdown, ownCall } from "../../../../../base/call-context.ts";
+import { QuireError, toRefusal } from "../../../../../base/errors.ts";
+import { limits } from "../../../../../base/limits.ts";
+import type { GroupInfo } from "../../../../../core/cluster/group-info.ts";
+import { awaitGroups } from "../../../../../server/routing/await-view.ts";
+import { showsVersion } from "../../../../../server/routing/newest-group.ts";
+import type { GroupAnswer, GroupRequest } from "../../../service/groups/group-request.ts";
+import { isRemotingGroup } from "../../../service/groups/members.ts";
+import type { RocketmqRouting } from "../../../service/rocketmq-routing.ts";
 
 /** Longer than an election. */
 const ASK_MS = 10_000;

@@ -1,15 +1,15 @@
 /** Holds the pulls of a queue that a growth has added, until its consumer has the earlier messages of its keys. */
-import { type CallContext, countdown, ownCall } from "../../../../../base/call-context.js";
-import { ancestorsOf } from "../../../../../base/topics/growth.js";
-import { pause } from "../../../../../base/waiting.js";
-import { type FoundWait, findWaits, type ReadProgress } from "../../../../../server/routing/find-waits.js";
-import { type Consumer, consumersOf } from "../../../service/groups/members.js";
-import type { Peer, RemotingEdge } from "../edge.js";
-import { groupConnectionOf } from "./group-connection.js";
-import { pullLimits } from "./pull-limits.js";
-import type { PullRequest } from "./pull-request.js";
-import type { QueueCursor } from "./queue-cursor.js";
-import { queuePositionsOf } from "./queue-positions.js";
+import { type CallContext, countdown, ownCall } from "../../../../../base/call-context.ts";
+import { ancestorsOf } from "../../../../../base/topics/growth.ts";
+import { pause } from "../../../../../base/waiting.ts";
+import { type FoundWait, findWaits, type ReadProgress } from "../../../../../server/routing/find-waits.ts";
+import { type Consumer, consumersOf } from "../../../service/groups/members.ts";
+import type { Peer, RemotingEdge } from "../edge.ts";
+import { groupConnectionOf } from "./group-connection.ts";
+import { pullLimits } from "./pull-limits.ts";
+import type { PullRequest } from "./pull-request.ts";
+import type { QueueCursor } from "./queue-cursor.ts";
+import { queuePositionsOf } from "./queue-positions.ts";
 
 interface HeldPull {
   readonly edge: RemotingEdge;

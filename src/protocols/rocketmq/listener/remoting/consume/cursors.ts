@@ -1,10 +1,10 @@
-import { QuireError } from "../../../../../base/errors.js";
-import { onAbort } from "../../../../../base/on-abort.js";
-import type { Clock, Timer } from "../../../../../base/ports.js";
-import type { Peer } from "../edge.js";
-import { pullLimits } from "./pull-limits.js";
-import { type ConnectionMemory, PullMemory } from "./pull-memory.js";
-import type { QueueCursor, Room } from "./queue-cursor.js";
+import { QuireError } from "../../../../../base/errors.ts";
+import { onAbort } from "../../../../../base/on-abort.ts";
+import type { Clock, Timer } from "../../../../../base/ports.ts";
+import type { Peer } from "../edge.ts";
+import { pullLimits } from "./pull-limits.ts";
+import { type ConnectionMemory, PullMemory } from "./pull-memory.ts";
+import type { QueueCursor, Room } from "./queue-cursor.ts";
 
 export type KeptCursor = Pick<QueueCursor, "heldBytes" | "onRead" | "close">;
 

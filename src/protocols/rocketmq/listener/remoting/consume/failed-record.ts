@@ -1,12 +1,12 @@
 /** The records that a failed message becomes. They keep its key, value and headers, which may be of any protocol. */
-import { limits } from "../../../../../base/limits.js";
-import { deadLetterHeaders } from "../../../../../base/queues/dead-letter-headers.js";
-import type { PlainRecord } from "../../../../../server/routing/plain-record.js";
-import { RocketmqHeader } from "../../headers.js";
-import { addHeader, type Header, type ReadRecord } from "../../record-headers.js";
-import { topicOf } from "../names.js";
-import { Property } from "../properties.js";
-import { RemotingRefusal } from "../refusal.js";
+import { limits } from "../../../../../base/limits.ts";
+import { deadLetterHeaders } from "../../../../../base/queues/dead-letter-headers.ts";
+import type { PlainRecord } from "../../../../../server/routing/plain-record.ts";
+import { RocketmqHeader } from "../../headers.ts";
+import { addHeader, type Header, type ReadRecord } from "../../record-headers.ts";
+import { topicOf } from "../names.ts";
+import { Property } from "../properties.ts";
+import { RemotingRefusal } from "../refusal.ts";
 
 export interface Failure {
   readonly group: string;

@@ -1,12 +1,12 @@
 /** Reads the JSON bodies of heartbeats and lock requests. Each function throws INVALID_PARAMETER for a bad one. */
-import { isJsonObject } from "../../../../../base/is-json-object.js";
-import { limits } from "../../../../../base/limits.js";
-import { shown } from "../../../../../base/shown.js";
-import { groupLimits } from "../../../service/groups/group-limits.js";
-import type { Consumer, Subscription } from "../../../service/groups/members.js";
-import { ResponseCode } from "../command.js";
-import { topicOf } from "../names.js";
-import { RemotingRefusal } from "../refusal.js";
+import { isJsonObject } from "../../../../../base/is-json-object.ts";
+import { limits } from "../../../../../base/limits.ts";
+import { shown } from "../../../../../base/shown.ts";
+import { groupLimits } from "../../../service/groups/group-limits.ts";
+import type { Consumer, Subscription } from "../../../service/groups/members.ts";
+import { ResponseCode } from "../command.ts";
+import { topicOf } from "../names.ts";
+import { RemotingRefusal } from "../refusal.ts";
 
 type Json = Readonly<Record<string, unknown>>;
 

@@ -1,12 +1,12 @@
-import type { CallContext } from "../../../../../base/call-context.js";
-import { QuireError, toRefusal } from "../../../../../base/errors.js";
-import { groupLimits } from "../../../service/groups/group-limits.js";
-import type { Client, Heartbeat, Leave } from "../../../service/groups/group-request.js";
-import { type Consumer, memberIdOf } from "../../../service/groups/members.js";
-import { userOf } from "../../../service/live-producers.js";
-import type { Peer, RemotingEdge } from "../edge.js";
-import { askCoordinator } from "./ask-coordinator.js";
-import { OffsetWriter } from "./offset-writer.js";
+import type { CallContext } from "../../../../../base/call-context.ts";
+import { QuireError, toRefusal } from "../../../../../base/errors.ts";
+import { groupLimits } from "../../../service/groups/group-limits.ts";
+import type { Client, Heartbeat, Leave } from "../../../service/groups/group-request.ts";
+import { type Consumer, memberIdOf } from "../../../service/groups/members.ts";
+import { userOf } from "../../../service/live-producers.ts";
+import type { Peer, RemotingEdge } from "../edge.ts";
+import { askCoordinator } from "./ask-coordinator.ts";
+import { OffsetWriter } from "./offset-writer.ts";
 
 /** What one connection has done in a group. */
 interface GroupUse {

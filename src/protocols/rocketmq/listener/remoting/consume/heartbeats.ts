@@ -1,20 +1,20 @@
 /** The requests with which clients join, leave and list their groups. */
-import { QuireError, toRefusal } from "../../../../../base/errors.js";
-import { protocolRefusal } from "../../../../../core/cluster/group-info.js";
-import { mapSome } from "../../../../../server/routing/map-some.js";
-import { onGroup } from "../../../../../server/routing/needs.js";
-import { newestGroup } from "../../../../../server/routing/newest-group.js";
-import { groupLimits } from "../../../service/groups/group-limits.js";
-import { clientIdsOf, GROUP_PROTOCOL } from "../../../service/groups/members.js";
-import { ResponseCode } from "../command.js";
-import type { Handler } from "../edge.js";
-import { jsonBody, jsonIn, textIn } from "../fields.js";
-import { groupOf, groupOfRetryTopic } from "../names.js";
-import { producerLeft, producersHeard } from "../producers.js";
-import { brokerCall, usedByGrpc } from "./ask-coordinator.js";
-import { clientIdOf, consumerFrom, detailsOf, objectsOf, textOf } from "./group-bodies.js";
-import { groupConnectionOf } from "./group-connection.js";
-import { ensureRetryTopic, toRead } from "./retry-topics.js";
+import { QuireError, toRefusal } from "../../../../../base/errors.ts";
+import { protocolRefusal } from "../../../../../core/cluster/group-info.ts";
+import { mapSome } from "../../../../../server/routing/map-some.ts";
+import { onGroup } from "../../../../../server/routing/needs.ts";
+import { newestGroup } from "../../../../../server/routing/newest-group.ts";
+import { groupLimits } from "../../../service/groups/group-limits.ts";
+import { clientIdsOf, GROUP_PROTOCOL } from "../../../service/groups/members.ts";
+import { ResponseCode } from "../command.ts";
+import type { Handler } from "../edge.ts";
+import { jsonBody, jsonIn, textIn } from "../fields.ts";
+import { groupOf, groupOfRetryTopic } from "../names.ts";
+import { producerLeft, producersHeard } from "../producers.ts";
+import { brokerCall, usedByGrpc } from "./ask-coordinator.ts";
+import { clientIdOf, consumerFrom, detailsOf, objectsOf, textOf } from "./group-bodies.ts";
+import { groupConnectionOf } from "./group-connection.ts";
+import { ensureRetryTopic, toRead } from "./retry-topics.ts";
 
 const GROUPS_AT_A_TIME = 64;
 const PRODUCER_GROUPS_MAX = 10_000;

@@ -1,16 +1,16 @@
 /** The requests with which orderly consumers lock and unlock queues. */
 
-import { onGroup } from "../../../../../server/routing/needs.js";
-import type { SessionCall } from "../../../../../server/security/session-call.js";
-import type { LockRequest } from "../../../service/groups/group-request.js";
-import type { Command } from "../command.js";
-import type { Handler, RemotingEdge } from "../edge.js";
-import { jsonBody, jsonIn } from "../fields.js";
-import { groupOf, topicOf } from "../names.js";
-import { askCoordinator } from "./ask-coordinator.js";
-import { type ClientQueue, clientIdOf, queuesOf, textOf } from "./group-bodies.js";
-import { type GroupConnection, groupConnectionOf } from "./group-connection.js";
-import { toRead } from "./retry-topics.js";
+import { onGroup } from "../../../../../server/routing/needs.ts";
+import type { SessionCall } from "../../../../../server/security/session-call.ts";
+import type { LockRequest } from "../../../service/groups/group-request.ts";
+import type { Command } from "../command.ts";
+import type { Handler, RemotingEdge } from "../edge.ts";
+import { jsonBody, jsonIn } from "../fields.ts";
+import { groupOf, topicOf } from "../names.ts";
+import { askCoordinator } from "./ask-coordinator.ts";
+import { type ClientQueue, clientIdOf, queuesOf, textOf } from "./group-bodies.ts";
+import { type GroupConnection, groupConnectionOf } from "./group-connection.ts";
+import { toRead } from "./retry-topics.ts";
 
 /** Takes and renews locks. */
 export const lockQueues: Handler = async (edge, command, call, peer) => {

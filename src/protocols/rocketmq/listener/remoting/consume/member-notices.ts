@@ -1,9 +1,9 @@
-import { Debounce } from "../../../../../core/broker/groups/debounce.js";
-import type { GroupInfo } from "../../../../../core/cluster/group-info.js";
-import type { Routing } from "../../../../../server/routing/routing.js";
-import { clientIdsOf } from "../../../service/groups/members.js";
-import { RequestCode } from "../command.js";
-import type { Peer } from "../edge.js";
+import { Debounce } from "../../../../../core/broker/groups/debounce.ts";
+import type { GroupInfo } from "../../../../../core/cluster/group-info.ts";
+import type { Routing } from "../../../../../server/routing/routing.ts";
+import { clientIdsOf } from "../../../service/groups/members.ts";
+import { RequestCode } from "../command.ts";
+import type { Peer } from "../edge.ts";
 
 /** Each notice makes a client ask for the whole list, so members that join together cause one. */
 const QUIET_MS = 30;

@@ -1,15 +1,15 @@
 /** The offsets at which consumers start, and to which they seek. */
-import { limits } from "../../../../../base/limits.js";
-import type { TopicPartition } from "../../../../../core/cluster/view.js";
-import type { Routing } from "../../../../../server/routing/routing.js";
-import type { SessionCall } from "../../../../../server/security/session-call.js";
-import type { Command } from "../command.js";
-import type { Handler } from "../edge.js";
-import { integerIn, textIn } from "../fields.js";
-import { groupOfRetryTopic, topicOf } from "../names.js";
-import { queuePositionsOf } from "./queue-positions.js";
-import { findQueue, findRecord, offsetAt } from "./queue-reads.js";
-import { toUse } from "./retry-topics.js";
+import { limits } from "../../../../../base/limits.ts";
+import type { TopicPartition } from "../../../../../core/cluster/view.ts";
+import type { Routing } from "../../../../../server/routing/routing.ts";
+import type { SessionCall } from "../../../../../server/security/session-call.ts";
+import type { Command } from "../command.ts";
+import type { Handler } from "../edge.ts";
+import { integerIn, textIn } from "../fields.ts";
+import { groupOfRetryTopic, topicOf } from "../names.ts";
+import { queuePositionsOf } from "./queue-positions.ts";
+import { findQueue, findRecord, offsetAt } from "./queue-reads.ts";
+import { toUse } from "./retry-topics.ts";
 
 type Lookup = (routing: Routing, at: TopicPartition, call: SessionCall, command: Command) => Promise<number>;
 

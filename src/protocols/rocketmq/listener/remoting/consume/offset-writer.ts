@@ -1,12 +1,12 @@
-import { groupBy } from "../../../../../base/algorithms/group-by.js";
-import { QuireError, toRefusal } from "../../../../../base/errors.js";
-import type { Offset } from "../../../../../base/ids.js";
-import { pause } from "../../../../../base/waiting.js";
-import type { OffsetCommit } from "../../../../../core/broker/group-offsets/group-offsets-port.js";
-import type { TopicPartition } from "../../../../../core/cluster/view.js";
-import { warnIgnored } from "../../warn-ignored.js";
-import type { RemotingEdge } from "../edge.js";
-import { brokerCall, openGroup } from "./ask-coordinator.js";
+import { groupBy } from "../../../../../base/algorithms/group-by.ts";
+import { QuireError, toRefusal } from "../../../../../base/errors.ts";
+import type { Offset } from "../../../../../base/ids.ts";
+import { pause } from "../../../../../base/waiting.ts";
+import type { OffsetCommit } from "../../../../../core/broker/group-offsets/group-offsets-port.ts";
+import type { TopicPartition } from "../../../../../core/cluster/view.ts";
+import { warnIgnored } from "../../warn-ignored.ts";
+import type { RemotingEdge } from "../edge.ts";
+import { brokerCall, openGroup } from "./ask-coordinator.ts";
 
 export interface GroupQueue extends TopicPartition {
   readonly group: string;

@@ -1,25 +1,25 @@
 /** Reads and stores the offsets of consumer groups. */
 
-import type { CallContext } from "../../../../../base/call-context.js";
-import { QuireError, type Reason, toRefusal } from "../../../../../base/errors.js";
-import { type Offset, offset as toOffset } from "../../../../../base/ids.js";
-import { ancestorsOf } from "../../../../../base/topics/growth.js";
-import { committedOffsets } from "../../../../../server/routing/group-offsets.js";
-import { newestGroup } from "../../../../../server/routing/newest-group.js";
-import type { GroupOffset } from "../../../../../server/routing/request-types.js";
-import { isMissing } from "../../../../../server/routing/topic-lookup.js";
-import { type Consumer, consumersOf } from "../../../service/groups/members.js";
-import { type Command, ResponseCode } from "../command.js";
-import type { Handler, Peer, RemotingEdge } from "../edge.js";
-import { integerIn, textIn } from "../fields.js";
-import { groupOf, groupOfRetryTopic, topicOf } from "../names.js";
-import { FinalRefusal, RemotingRefusal } from "../refusal.js";
-import { brokerCall, hasBegun } from "./ask-coordinator.js";
-import { groupConnectionOf } from "./group-connection.js";
-import type { GroupQueue } from "./offset-writer.js";
-import { confirmTopic } from "./queue-reads.js";
-import { toRead } from "./retry-topics.js";
-import { isYoung } from "./start-offsets.js";
+import type { CallContext } from "../../../../../base/call-context.ts";
+import { QuireError, type Reason, toRefusal } from "../../../../../base/errors.ts";
+import { type Offset, offset as toOffset } from "../../../../../base/ids.ts";
+import { ancestorsOf } from "../../../../../base/topics/growth.ts";
+import { committedOffsets } from "../../../../../server/routing/group-offsets.ts";
+import { newestGroup } from "../../../../../server/routing/newest-group.ts";
+import type { GroupOffset } from "../../../../../server/routing/request-types.ts";
+import { isMissing } from "../../../../../server/routing/topic-lookup.ts";
+import { type Consumer, consumersOf } from "../../../service/groups/members.ts";
+import { type Command, ResponseCode } from "../command.ts";
+import type { Handler, Peer, RemotingEdge } from "../edge.ts";
+import { integerIn, textIn } from "../fields.ts";
+import { groupOf, groupOfRetryTopic, topicOf } from "../names.ts";
+import { FinalRefusal, RemotingRefusal } from "../refusal.ts";
+import { brokerCall, hasBegun } from "./ask-coordinator.ts";
+import { groupConnectionOf } from "./group-connection.ts";
+import type { GroupQueue } from "./offset-writer.ts";
+import { confirmTopic } from "./queue-reads.ts";
+import { toRead } from "./retry-topics.ts";
+import { isYoung } from "./start-offsets.ts";
 
 /** Owners and generations change while a group starts, which refuses claims and start offsets. */
 const OUTDATED: readonly Reason[] = ["PARTITION_NOT_OWNED", "STALE_GENERATION"];

@@ -1,26 +1,26 @@
 /** Finds the filter of a pull, and checks filters for clients that start. */
 
-import { compileFilter, type RecordMatcher } from "../../../../../base/filters/compile-filter.js";
-import type { Filter } from "../../../../../base/filters/filter.js";
-import { isJsonObject } from "../../../../../base/is-json-object.js";
-import { shown } from "../../../../../base/shown.js";
+import { compileFilter, type RecordMatcher } from "../../../../../base/filters/compile-filter.ts";
+import type { Filter } from "../../../../../base/filters/filter.ts";
+import { isJsonObject } from "../../../../../base/is-json-object.ts";
+import { shown } from "../../../../../base/shown.ts";
 import {
   type Consumer,
   consumerOf,
   consumersOf,
   isRemotingGroup,
   type Subscription,
-} from "../../../service/groups/members.js";
-import { filterOf } from "../../filter.js";
-import { FilterType } from "../../messages.js";
-import { Refusal } from "../../status.js";
-import { ResponseCode } from "../command.js";
-import type { Handler, Peer, RemotingEdge } from "../edge.js";
-import { jsonIn } from "../fields.js";
-import { RemotingRefusal } from "../refusal.js";
-import { groupConnectionOf } from "./group-connection.js";
-import type { PullRequest } from "./pull-request.js";
-import { EVERYTHING } from "./queue-reads.js";
+} from "../../../service/groups/members.ts";
+import { filterOf } from "../../filter.ts";
+import { FilterType } from "../../messages.ts";
+import { Refusal } from "../../status.ts";
+import { ResponseCode } from "../command.ts";
+import type { Handler, Peer, RemotingEdge } from "../edge.ts";
+import { jsonIn } from "../fields.ts";
+import { RemotingRefusal } from "../refusal.ts";
+import { groupConnectionOf } from "./group-connection.ts";
+import type { PullRequest } from "./pull-request.ts";
+import { EVERYTHING } from "./queue-reads.ts";
 
 const TAG = "TAG";
 const TYPES: ReadonlyMap<string, FilterType> = new Map([

@@ -1,4 +1,4 @@
-import { KIB, MIB } from "../../../../../base/limits.js";
+import { KIB, MIB } from "../../../../../base/limits.ts";
 
 export const pullLimits = {
   /** The messages and bytes of one answer, which is encoded in one step. Its first message may be larger. */

@@ -1,5 +1,5 @@
-import { Fifo } from "../../../../../base/algorithms/fifo.js";
-import { pullLimits } from "./pull-limits.js";
+import { Fifo } from "../../../../../base/algorithms/fifo.ts";
+import { pullLimits } from "./pull-limits.ts";
 
 /** Sets the bytes that one pull or one read holds. It must end with 0. */
 export type Charge = (bytes: number) => void;

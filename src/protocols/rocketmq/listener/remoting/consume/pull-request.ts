@@ -1,8 +1,8 @@
-import type { TopicPartition } from "../../../../../core/cluster/view.js";
-import type { Command } from "../command.js";
-import { integerIn, textIn } from "../fields.js";
-import { groupOf, groupOfRetryTopic, topicOf } from "../names.js";
-import { pullLimits } from "./pull-limits.js";
+import type { TopicPartition } from "../../../../../core/cluster/view.ts";
+import type { Command } from "../command.ts";
+import { integerIn, textIn } from "../fields.ts";
+import { groupOf, groupOfRetryTopic, topicOf } from "../names.ts";
+import { pullLimits } from "./pull-limits.ts";
 
 /** A pull with Quire's names, and within Quire's limits. */
 export interface PullRequest extends TopicPartition {

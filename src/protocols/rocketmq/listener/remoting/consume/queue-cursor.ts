@@ -1,17 +1,17 @@
-import type { CallContext } from "../../../../../base/call-context.js";
-import { type QuireError, toQuireError } from "../../../../../base/errors.js";
-import type { RecordMatcher } from "../../../../../base/filters/compile-filter.js";
-import { offset } from "../../../../../base/ids.js";
-import type { TopicPartition } from "../../../../../core/cluster/view.js";
-import type { Routing } from "../../../../../server/routing/routing.js";
-import type { FollowedBatches } from "../../../../../server/routing/streams/follow/feed-reader.js";
-import { bodyBytesOf } from "../../../../../server/routing/streams/follow/partition-read.js";
-import type { AdmitRead } from "../../../../../server/routing/streams/follow/topic-reader.js";
-import { follow } from "../../../../../server/routing/streams/follow.js";
-import type { SessionCall } from "../../../../../server/security/session-call.js";
-import { pullLimits } from "./pull-limits.js";
-import type { Charge, ConnectionMemory } from "./pull-memory.js";
-import { offsetAt, type QueueRecord, recordsOf } from "./queue-reads.js";
+import type { CallContext } from "../../../../../base/call-context.ts";
+import { type QuireError, toQuireError } from "../../../../../base/errors.ts";
+import type { RecordMatcher } from "../../../../../base/filters/compile-filter.ts";
+import { offset } from "../../../../../base/ids.ts";
+import type { TopicPartition } from "../../../../../core/cluster/view.ts";
+import type { Routing } from "../../../../../server/routing/routing.ts";
+import type { FollowedBatches } from "../../../../../server/routing/streams/follow/feed-reader.ts";
+import { bodyBytesOf } from "../../../../../server/routing/streams/follow/partition-read.ts";
+import type { AdmitRead } from "../../../../../server/routing/streams/follow/topic-reader.ts";
+import { follow } from "../../../../../server/routing/streams/follow.ts";
+import type { SessionCall } from "../../../../../server/security/session-call.ts";
+import { pullLimits } from "./pull-limits.ts";
+import type { Charge, ConnectionMemory } from "./pull-memory.ts";
+import { offsetAt, type QueueRecord, recordsOf } from "./queue-reads.ts";
 
 export interface CursorStart extends TopicPartition {
   readonly topicId: string;

@@ -1,9 +1,9 @@
-import { ancestorsOf } from "../../../../../base/topics/growth.js";
-import type { TopicPartition } from "../../../../../core/cluster/view.js";
-import type { Routing } from "../../../../../server/routing/routing.js";
-import type { Peer, RemotingEdge } from "../edge.js";
-import type { GroupQueue } from "./offset-writer.js";
-import { pullLimits } from "./pull-limits.js";
+import { ancestorsOf } from "../../../../../base/topics/growth.ts";
+import type { TopicPartition } from "../../../../../core/cluster/view.ts";
+import type { Routing } from "../../../../../server/routing/routing.ts";
+import type { Peer, RemotingEdge } from "../edge.ts";
+import type { GroupQueue } from "./offset-writer.ts";
+import { pullLimits } from "./pull-limits.ts";
 
 interface Position {
   /** The offset of the latest pull. Undefined while that is a start which the broker may still correct. */

@@ -1,21 +1,21 @@
 /** Single reads of a queue. They are the broker's own, so their callers check permissions and charge quotas. */
-import { type CallContext, ownCall } from "../../../../../base/call-context.js";
-import { QuireError, toQuireError } from "../../../../../base/errors.js";
-import { compileFilter } from "../../../../../base/filters/compile-filter.js";
-import { offset } from "../../../../../base/ids.js";
-import { metadataBehind, partitionNotFound, topicNotFound } from "../../../../../base/refusals.js";
-import { servedBytesMaxOf } from "../../../../../base/topics/size-limits.js";
-import type { Position } from "../../../../../core/broker/data-plane-port.js";
-import type { TopicInfo, TopicPartition } from "../../../../../core/cluster/view.js";
-import { fetch } from "../../../../../server/routing/fetch.js";
-import type { FetchedBatch } from "../../../../../server/routing/fetched-batch.js";
-import { listOffsets } from "../../../../../server/routing/list-offsets.js";
-import type { Routing } from "../../../../../server/routing/routing.js";
-import { selectBatches } from "../../../../../server/routing/streams/follow/select-batches.js";
-import { isMissing } from "../../../../../server/routing/topic-lookup.js";
-import { RecordsCursor } from "../../../../../wire/codecs/records-codec.js";
-import type { ReadRecord } from "../../record-headers.js";
-import { pullLimits } from "./pull-limits.js";
+import { type CallContext, ownCall } from "../../../../../base/call-context.ts";
+import { QuireError, toQuireError } from "../../../../../base/errors.ts";
+import { compileFilter } from "../../../../../base/filters/compile-filter.ts";
+import { offset } from "../../../../../base/ids.ts";
+import { metadataBehind, partitionNotFound, topicNotFound } from "../../../../../base/refusals.ts";
+import { servedBytesMaxOf } from "../../../../../base/topics/size-limits.ts";
+import type { Position } from "../../../../../core/broker/data-plane-port.ts";
+import type { TopicInfo, TopicPartition } from "../../../../../core/cluster/view.ts";
+import { fetch } from "../../../../../server/routing/fetch.ts";
+import type { FetchedBatch } from "../../../../../server/routing/fetched-batch.ts";
+import { listOffsets } from "../../../../../server/routing/list-offsets.ts";
+import type { Routing } from "../../../../../server/routing/routing.ts";
+import { selectBatches } from "../../../../../server/routing/streams/follow/select-batches.ts";
+import { isMissing } from "../../../../../server/routing/topic-lookup.ts";
+import { RecordsCursor } from "../../../../../wire/codecs/records-codec.ts";
+import type { ReadRecord } from "../../record-headers.ts";
+import { pullLimits } from "./pull-limits.ts";
 
 export interface QueueRecord extends ReadRecord {
   readonly offset: number;

@@ -3,22 +3,22 @@
  * client does with them by itself, but denials hold. That applies only to topics that a broker has created for the
  * group, because a user may choose the name of the group, and with it that of any topic such as `orders.RETRY.5m`.
  */
-import { implied, type Permission, type Permissions } from "../../../../../base/access/access.js";
-import { ownCall } from "../../../../../base/call-context.js";
-import { QuireError, toQuireError } from "../../../../../base/errors.js";
-import { limits } from "../../../../../base/limits.js";
-import { metadataBehind } from "../../../../../base/refusals.js";
-import type { TopicInfo } from "../../../../../core/cluster/view.js";
-import { audited } from "../../../../../server/routing/audited.js";
-import { awaitView } from "../../../../../server/routing/await-view.js";
-import { onGroup, onTopic } from "../../../../../server/routing/needs.js";
-import { newestGroup } from "../../../../../server/routing/newest-group.js";
-import { createTopic } from "../../../../../server/routing/topics.js";
-import type { SessionCall } from "../../../../../server/security/session-call.js";
-import { GROUP_MARK } from "../../../service/rocketmq-names.js";
-import type { RemotingEdge } from "../edge.js";
-import { deadLetterTopicOf, groupOfRetryTopic, retryTopicOf } from "../names.js";
-import { pullLimits } from "./pull-limits.js";
+import { implied, type Permission, type Permissions } from "../../../../../base/access/access.ts";
+import { ownCall } from "../../../../../base/call-context.ts";
+import { QuireError, toQuireError } from "../../../../../base/errors.ts";
+import { limits } from "../../../../../base/limits.ts";
+import { metadataBehind } from "../../../../../base/refusals.ts";
+import type { TopicInfo } from "../../../../../core/cluster/view.ts";
+import { audited } from "../../../../../server/routing/audited.ts";
+import { awaitView } from "../../../../../server/routing/await-view.ts";
+import { onGroup, onTopic } from "../../../../../server/routing/needs.ts";
+import { newestGroup } from "../../../../../server/routing/newest-group.ts";
+import { createTopic } from "../../../../../server/routing/topics.ts";
+import type { SessionCall } from "../../../../../server/security/session-call.ts";
+import { GROUP_MARK } from "../../../service/rocketmq-names.ts";
+import type { RemotingEdge } from "../edge.ts";
+import { deadLetterTopicOf, groupOfRetryTopic, retryTopicOf } from "../names.ts";
+import { pullLimits } from "./pull-limits.ts";
 
 type Edge = Pick<RemotingEdge, "routing">;
 

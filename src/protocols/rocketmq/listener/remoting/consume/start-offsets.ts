@@ -1,11 +1,11 @@
 /** Where a group begins in a queue in which it has no offset. */
-import { QuireError } from "../../../../../base/errors.js";
-import type { Offset } from "../../../../../base/ids.js";
-import type { OffsetCommit } from "../../../../../core/broker/group-offsets/group-offsets-port.js";
-import { committedOffsets } from "../../../../../server/routing/group-offsets.js";
-import type { GroupOffset } from "../../../../../server/routing/request-types.js";
-import type { RocketmqRouting } from "../../../service/rocketmq-routing.js";
-import { brokerCall, openGroup } from "./ask-coordinator.js";
+import { QuireError } from "../../../../../base/errors.ts";
+import type { Offset } from "../../../../../base/ids.ts";
+import type { OffsetCommit } from "../../../../../core/broker/group-offsets/group-offsets-port.ts";
+import { committedOffsets } from "../../../../../server/routing/group-offsets.ts";
+import type { GroupOffset } from "../../../../../server/routing/request-types.ts";
+import type { RocketmqRouting } from "../../../service/rocketmq-routing.ts";
+import { brokerCall, openGroup } from "./ask-coordinator.ts";
 
 /** RocketMQ keeps messages for three days by default. */
 const YOUNG_MS = 3 * 24 * 3_600_000;

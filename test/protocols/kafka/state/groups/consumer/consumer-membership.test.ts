@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { QuireError } from "../../../../../../src/base/errors.js";
-import { kafkaGroupLimits } from "../../../../../../src/base/limits.js";
-import { silentLogger } from "../../../../../../src/base/ports.js";
-import { systemRandom } from "../../../../../../src/base/system-ports.js";
-import type { ClusterView } from "../../../../../../src/core/cluster/view.js";
-import { ChildWaits } from "../../../../../../src/protocols/kafka/state/groups/child-waits.js";
-import { AWAY, LEAVE, NO_HOLDING } from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-group.js";
-import { ConsumerMembership } from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-membership.js";
-import type { MembershipHost } from "../../../../../../src/protocols/kafka/state/groups/membership.js";
-import { StoredGroups } from "../../../../../../src/protocols/kafka/state/groups/stored-groups.js";
-import { FakeClock } from "../../../../../support/fake-clock.js";
-import * as fc from "../../../../../support/fast-check.js";
-import { immediateLane } from "../../../../../support/immediate-lane.js";
-import { defaultKafkaGroupSettings, withoutOffsets } from "../attach-groups.js";
-import { type Beat, TestGroup } from "./test-group.js";
+import { QuireError } from "../../../../../../src/base/errors.ts";
+import { kafkaGroupLimits } from "../../../../../../src/base/limits.ts";
+import { silentLogger } from "../../../../../../src/base/ports.ts";
+import { systemRandom } from "../../../../../../src/base/system-ports.ts";
+import type { ClusterView } from "../../../../../../src/core/cluster/view.ts";
+import { ChildWaits } from "../../../../../../src/protocols/kafka/state/groups/child-waits.ts";
+import { AWAY, LEAVE, NO_HOLDING } from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-group.ts";
+import { ConsumerMembership } from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-membership.ts";
+import type { MembershipHost } from "../../../../../../src/protocols/kafka/state/groups/membership.ts";
+import { StoredGroups } from "../../../../../../src/protocols/kafka/state/groups/stored-groups.ts";
+import { FakeClock } from "../../../../../support/fake-clock.ts";
+import * as fc from "../../../../../support/fast-check.ts";
+import { immediateLane } from "../../../../../support/immediate-lane.ts";
+import { defaultKafkaGroupSettings, withoutOffsets } from "../attach-groups.ts";
+import { type Beat, TestGroup } from "./test-group.ts";
 
 function setUp() {
   const { topics } = new TestGroup().setTopic("t", 2);

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AWAY, LEAVE, NO_HOLDING } from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-group.js";
-import { type Accepted, mayCommit } from "../../../../../../src/protocols/kafka/state/groups/consumer/heartbeat.js";
-import { MemberDeadlines } from "../../../../../../src/protocols/kafka/state/groups/consumer/member-deadlines.js";
-import { TestGroup } from "./test-group.js";
+import { AWAY, LEAVE, NO_HOLDING } from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-group.ts";
+import { type Accepted, mayCommit } from "../../../../../../src/protocols/kafka/state/groups/consumer/heartbeat.ts";
+import { MemberDeadlines } from "../../../../../../src/protocols/kafka/state/groups/consumer/member-deadlines.ts";
+import { TestGroup } from "./test-group.ts";
 
 const answer = ({ epoch, assigned }: Accepted): unknown[] => [epoch, assigned];
 

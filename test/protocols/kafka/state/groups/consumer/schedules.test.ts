@@ -8,7 +8,7 @@ import {
   AWAY,
   LEAVE,
   type Profile,
-} from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-group.js";
+} from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-group.ts";
 import {
   difference,
   intersection,
@@ -18,9 +18,9 @@ import {
   type PartitionSet,
   partitionSet,
   union,
-} from "../../../../../../src/protocols/kafka/state/groups/consumer/partition-set.js";
-import * as fc from "../../../../../support/fast-check.js";
-import { TestGroup } from "./test-group.js";
+} from "../../../../../../src/protocols/kafka/state/groups/consumer/partition-set.ts";
+import * as fc from "../../../../../support/fast-check.ts";
+import { TestGroup } from "./test-group.ts";
 
 const TOPICS = ["ta", "tb", "u"];
 

@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
-import { replicaSetId } from "../../../../../../src/base/ids.js";
-import type { Sliced } from "../../../../../../src/base/scheduler/sliced.js";
+import { replicaSetId } from "../../../../../../src/base/ids.ts";
+import type { Sliced } from "../../../../../../src/base/scheduler/sliced.ts";
 import {
   type ConsumerGroup,
   EMPTY_GROUP,
   type Profile,
-} from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-group.js";
+} from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-group.ts";
 import {
   type Accepted,
   heartbeats,
   removeMembers,
-} from "../../../../../../src/protocols/kafka/state/groups/consumer/heartbeat.js";
-import type { PartitionSet } from "../../../../../../src/protocols/kafka/state/groups/consumer/partition-set.js";
-import type { AssignedTopic } from "../../../../../../src/protocols/kafka/state/groups/consumer/retarget.js";
-import { changeOf, groupFrom } from "../../../../../../src/protocols/kafka/state/groups/consumer/stored-form.js";
-import type { Refusal } from "../../../../../../src/protocols/kafka/state/groups/kafka-groups-port.js";
-import { StoredGroups } from "../../../../../../src/protocols/kafka/state/groups/stored-groups.js";
+} from "../../../../../../src/protocols/kafka/state/groups/consumer/heartbeat.ts";
+import type { PartitionSet } from "../../../../../../src/protocols/kafka/state/groups/consumer/partition-set.ts";
+import type { AssignedTopic } from "../../../../../../src/protocols/kafka/state/groups/consumer/retarget.ts";
+import { changeOf, groupFrom } from "../../../../../../src/protocols/kafka/state/groups/consumer/stored-form.ts";
+import type { Refusal } from "../../../../../../src/protocols/kafka/state/groups/kafka-groups-port.ts";
+import { StoredGroups } from "../../../../../../src/protocols/kafka/state/groups/stored-groups.ts";
 
 export function finish<T>(sliced: Sliced<T>): T {
   for (;;) {

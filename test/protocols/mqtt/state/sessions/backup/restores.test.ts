@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { replicaSetId } from "../../../../../../src/base/ids.js";
-import { finish as inOneGo } from "../../../../../../src/base/scheduler/sliced.js";
-import { exportRows } from "../../../../../../src/protocols/mqtt/state/sessions/backup/export-rows.js";
+import { replicaSetId } from "../../../../../../src/base/ids.ts";
+import { finish as inOneGo } from "../../../../../../src/base/scheduler/sliced.ts";
+import { exportRows } from "../../../../../../src/protocols/mqtt/state/sessions/backup/export-rows.ts";
 import {
   checkPage,
   type RowOf,
   savedLimits,
-} from "../../../../../../src/protocols/mqtt/state/sessions/backup/saved-rows.js";
-import { CoordinatorState } from "../../../../../../src/protocols/mqtt/state/sessions/coordinator-state.js";
-import { Tables } from "../../../../../../src/protocols/mqtt/state/sessions/tables.js";
-import { decodeTables, encodeTables } from "../../../../../../src/protocols/mqtt/state/sessions/tables-snapshot.js";
-import * as fc from "../../../../../support/fast-check.js";
-import { SAVED_ROWS } from "../../../support/saved-rows.js";
+} from "../../../../../../src/protocols/mqtt/state/sessions/backup/saved-rows.ts";
+import { CoordinatorState } from "../../../../../../src/protocols/mqtt/state/sessions/coordinator-state.ts";
+import { Tables } from "../../../../../../src/protocols/mqtt/state/sessions/tables.ts";
+import { decodeTables, encodeTables } from "../../../../../../src/protocols/mqtt/state/sessions/tables-snapshot.ts";
+import * as fc from "../../../../../support/fast-check.ts";
+import { SAVED_ROWS } from "../../../support/saved-rows.ts";
 
 const SOURCE = replicaSetId(7);
 const PAGE = JSON.stringify(SAVED_ROWS);

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB, MIB } from "../../../../../../src/base/limits.js";
-import { Cursors, type Slot } from "../../../../../../src/protocols/rocketmq/listener/remoting/consume/cursors.js";
-import { pullLimits } from "../../../../../../src/protocols/rocketmq/listener/remoting/consume/pull-limits.js";
-import type { Peer } from "../../../../../../src/protocols/rocketmq/listener/remoting/edge.js";
-import { FakeClock } from "../../../../../support/fake-clock.js";
+import { KIB, MIB } from "../../../../../../src/base/limits.ts";
+import { Cursors, type Slot } from "../../../../../../src/protocols/rocketmq/listener/remoting/consume/cursors.ts";
+import { pullLimits } from "../../../../../../src/protocols/rocketmq/listener/remoting/consume/pull-limits.ts";
+import type { Peer } from "../../../../../../src/protocols/rocketmq/listener/remoting/edge.ts";
+import { FakeClock } from "../../../../../support/fake-clock.ts";
 
 class FakeCursor {
   heldBytes = 0;

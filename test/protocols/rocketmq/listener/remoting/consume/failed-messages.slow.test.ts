@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { AccessRule } from "../../../../../../src/base/access/access.js";
-import { MIB } from "../../../../../../src/base/limits.js";
-import { text } from "../../../../../../src/client/index.js";
-import { RequestCode, ResponseCode } from "../../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { pullLimits } from "../../../../../../src/protocols/rocketmq/listener/remoting/consume/pull-limits.js";
-import { until } from "../../../../../support/until.js";
-import type { RemotingClient } from "../../../support/remoting-client.js";
-import type { RawMessage } from "../../../support/remoting-frames.js";
-import { pullFrom, sendBack, subscribe } from "../../../support/remoting-pulls.js";
-import { startRocketmqCluster } from "../../../support/rocketmq-cluster.js";
+import type { AccessRule } from "../../../../../../src/base/access/access.ts";
+import { MIB } from "../../../../../../src/base/limits.ts";
+import { text } from "../../../../../../src/client/index.ts";
+import { RequestCode, ResponseCode } from "../../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { pullLimits } from "../../../../../../src/protocols/rocketmq/listener/remoting/consume/pull-limits.ts";
+import { until } from "../../../../../support/until.ts";
+import type { RemotingClient } from "../../../support/remoting-client.ts";
+import type { RawMessage } from "../../../support/remoting-frames.ts";
+import { pullFrom, sendBack, subscribe } from "../../../support/remoting-pulls.ts";
+import { startRocketmqCluster } from "../../../support/rocketmq-cluster.ts";
 
 const { SUCCESS, NO_PERMISSION, PULL_NOT_FOUND } = ResponseCode;
 

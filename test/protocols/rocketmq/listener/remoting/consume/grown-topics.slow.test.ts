@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { growthOutlook } from "../../../../../../src/console/api/growth-outlook.js";
-import { RequestCode, ResponseCode } from "../../../../../../src/protocols/rocketmq/listener/remoting/command.js";
-import { growOnce } from "../../../../../support/grown-topic.js";
-import { GroupConsumer } from "../../../support/group-consumer.js";
-import { pullFrom } from "../../../support/remoting-pulls.js";
-import { startRocketmqCluster } from "../../../support/rocketmq-cluster.js";
+import { growthOutlook } from "../../../../../../src/console/api/growth-outlook.ts";
+import { RequestCode, ResponseCode } from "../../../../../../src/protocols/rocketmq/listener/remoting/command.ts";
+import { growOnce } from "../../../../../support/grown-topic.ts";
+import { GroupConsumer } from "../../../support/group-consumer.ts";
+import { pullFrom } from "../../../support/remoting-pulls.ts";
+import { startRocketmqCluster } from "../../../support/rocketmq-cluster.ts";
 
 const mq = await startRocketmqCluster();
 after(() => mq[Symbol.asyncDispose]());

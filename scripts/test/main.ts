@@ -1,5 +1,6 @@
-// `npm test -- [OPTION…] [part of a path …]`: builds the project and runs its tests.
-import { readCommandLine } from "./lib/command-line.mjs";
+/** The command `npm test`. */
+import { readCommandLine } from "../lib/command-line.ts";
+import { runTests } from "./run-tests.ts";
 
 const USAGE = `npm test -- [--all [--except-heavy] | --heavy | --thorough] [PART_OF_A_PATH …]
 
@@ -18,9 +19,7 @@ const { values, positionals: parts } = readCommandLine(USAGE, {
     thorough: { type: "boolean" },
   },
 });
-await import("./build.mjs");
-const { runTests } = await import("../dist/scripts/test/run-tests.js");
-const { all, heavy: isHeavy, thorough: isThorough } = values;
+const { all, heavy: isHeavy, thorough: isThorough = false } = values;
 const heavy = isHeavy ? "only" : values["except-heavy"] ? "except" : undefined;
 const withSlow = all || isHeavy || isThorough || parts.length > 0;
 process.exitCode = (await runTests({ parts, withSlow, heavy, isThorough })) ? 0 : 1;
