@@ -34,13 +34,6 @@ install_postgresql() {
 # Debian's Python cannot create a virtual environment without this package.
 install_python() { python3 -c 'import ensurepip' 2> /dev/null || apt_install python3-venv; }
 
-# Installs this version of Python into its own folder. Fails if it cannot be installed.
-install_other_python() {
-  [ -x "$tools/python-$1/bin/python" ] ||
-    micromamba create -yq -p "$tools/python-$1" -c conda-forge "python=$1" > /dev/null ||
-    { lacks "Python $1" && return 1; }
-}
-
 # Puts this major version of Node first on the PATH. Fails if it cannot be installed.
 install_node() {
   [[ "$(node --version)" != "v$1."* ]] || return 0

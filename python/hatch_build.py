@@ -3,6 +3,9 @@
 The usual output of protoc registers `quire.v1` and `google.rpc` in the descriptor pool of the process, where they would
 clash with a user's own stubs. It also refuses a protobuf library that is older than the compiler. This module builds
 its classes in a private pool instead, which works with any version.
+
+pip runs this file before it checks `requires-python`. With newer syntax here, an older Python would get a traceback in
+place of that refusal.
 """
 
 import tempfile
@@ -92,7 +95,7 @@ def generate(protocol: Path, package: Path) -> None:
 
 
 class GenerateProtocol(BuildHookInterface):  # type: ignore[type-arg]
-    def initialize(self, version: str, build_data: dict[str, Any]) -> None:
+    def initialize(self, version: str, build_data: dict[str, Any]) -> None:  # type: ignore[explicit-override]
         root = Path(self.root)
         build_data["artifacts"] += ["src/quiremq/_proto.py", "src/quiremq/_proto.pyi"]
         # A source distribution already contains the generated files and the licence.

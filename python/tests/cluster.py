@@ -1,7 +1,5 @@
 """Broker processes of this clone's build, and helpers that all tests share."""
 
-from __future__ import annotations
-
 import json
 import random
 import signal

@@ -40,7 +40,7 @@ class Puppet(subprocess.Popen[str]):
         return self.communicate()[1]
 
 
-Start = Callable[..., Puppet]
+type Start = Callable[..., Puppet]
 
 
 @pytest.fixture(params=PROGRAMS)

@@ -33,7 +33,7 @@ def handle(job):
 
 async def block(): time.sleep(1000)
 """
-Start = Callable[..., subprocess.Popen[str]]
+type Start = Callable[..., subprocess.Popen[str]]
 
 
 @pytest.fixture

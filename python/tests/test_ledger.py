@@ -23,7 +23,7 @@ from quiremq import _proto as pb
 ROUNDS = int(os.environ.get("TEST_LEDGER_ROUNDS", "1"))
 KEYS = 12
 log = logging.getLogger(__name__)
-Place = tuple[int, int]
+type Place = tuple[int, int]
 
 
 class Ledger:

@@ -6,7 +6,7 @@ import sys
 import threading
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
@@ -67,7 +67,7 @@ def test_a_schedule_sends_until_it_is_deleted(topic: Topic[Any]) -> None:
     record = next(topic.read(start="earliest"))
     assert (record.value, record.key, dict(record.headers)["h"]) == ({"n": 1}, b"k", b"v")
     assert (ticks.every, ticks.missed, digest.overlap) == (0.1, "last", "skip")
-    assert digest.next_at and digest.next_at == datetime(digest.next_at.year, 1, 1, 7, 30, tzinfo=timezone.utc)
+    assert digest.next_at and digest.next_at == datetime(digest.next_at.year, 1, 1, 7, 30, tzinfo=UTC)
     assert (topic.unschedule("tick"), topic.unschedule("tick"), topic.schedules()) == (True, False, [digest])
     with pytest.raises(QuireError, match="INVALID_SCHEDULE"):
         topic.schedule("wrong", 1, cron="every day")

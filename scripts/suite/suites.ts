@@ -105,10 +105,10 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "python_client",
-    minutes: 25,
-    needs: "Python, micromamba",
+    minutes: 5,
+    needs: "Python",
     folder: "python",
-    checks: "The Python package works on each Python that it accepts, and with its oldest libraries.",
+    checks: "The Python package loses and doubles no record in ten rounds of kills and freezes.",
   },
   {
     name: "languages",

@@ -1,4 +1,7 @@
-"""Meets every refusal of a secured cluster with nothing but generated stubs. The argument is a JSON file with the brokers, the certificates and the forbidden requests."""
+"""Meets every refusal of a secured cluster with nothing but generated stubs.
+
+The argument is a JSON file with the brokers, the certificates and the forbidden requests.
+"""
 
 import base64
 import json
@@ -11,15 +14,55 @@ import grpc
 from google.protobuf import json_format, message_factory
 from google.rpc import error_details_pb2
 from grpc_status import rpc_status
-from quire.v1 import admin_pb2, amqp_pb2, backup_pb2, cluster_pb2, connection_pb2, copy_pb2, fetch_pb2, group_pb2, mqtt_pb2, operations_pb2, produce_pb2, queue_pb2, security_pb2, statistics_pb2, transaction_pb2
+from quire.v1 import (
+    admin_pb2,
+    amqp_pb2,
+    backup_pb2,
+    cluster_pb2,
+    connection_pb2,
+    copy_pb2,
+    fetch_pb2,
+    group_pb2,
+    mqtt_pb2,
+    operations_pb2,
+    produce_pb2,
+    queue_pb2,
+    security_pb2,
+    statistics_pb2,
+    transaction_pb2,
+)
 
 given = json.loads(pathlib.Path(sys.argv[1]).read_text())
-MODULES = [admin_pb2, amqp_pb2, backup_pb2, cluster_pb2, connection_pb2, copy_pb2, fetch_pb2, group_pb2, mqtt_pb2, operations_pb2, produce_pb2, queue_pb2, security_pb2, statistics_pb2, transaction_pb2]
-METHODS = {f"{service.name}.{method.name}": method for module in MODULES for service in module.DESCRIPTOR.services_by_name.values() for method in service.methods}
+MODULES = [
+    admin_pb2,
+    amqp_pb2,
+    backup_pb2,
+    cluster_pb2,
+    connection_pb2,
+    copy_pb2,
+    fetch_pb2,
+    group_pb2,
+    mqtt_pb2,
+    operations_pb2,
+    produce_pb2,
+    queue_pb2,
+    security_pb2,
+    statistics_pb2,
+    transaction_pb2,
+]
+METHODS = {
+    f"{service.name}.{method.name}": method
+    for module in MODULES
+    for service in module.DESCRIPTOR.services_by_name.values()
+    for method in service.methods
+}
+
+
+def read(path):
+    return pathlib.Path(path).read_bytes()
 
 
 def channel(address, files=None):
-    read = lambda path: pathlib.Path(path).read_bytes()
     own = (read(files["keyFile"]), read(files["certFile"])) if files else ()
     return grpc.secure_channel(address, grpc.ssl_channel_credentials(read(given["caFile"]), *own))
 
@@ -29,10 +72,13 @@ def request_of(name, fields):
 
 
 def call(over, name, request, authorization=None):
-    """Calls a unary method with the fields of a request, or opens a bidirectional stream with an iterator of requests."""
+    """Calls a unary method with a request's fields, or opens a bidirectional stream with an iterator of requests."""
     method = METHODS[name]
     path = f"/{method.containing_service.full_name}/{method.name}"
-    codecs = (lambda message: message.SerializeToString(), message_factory.GetMessageClass(method.output_type).FromString)
+    codecs = (
+        lambda message: message.SerializeToString(),
+        message_factory.GetMessageClass(method.output_type).FromString,
+    )
     metadata = [("authorization", authorization)] if authorization else []
     if isinstance(request, dict):
         return over.unary_unary(path, *codecs)(request_of(name, request), metadata=metadata, timeout=60)
@@ -46,9 +92,9 @@ def reason_in(status):
     return info.reason
 
 
-def refusal(run):
+def refusal(run, *arguments):
     try:
-        run()
+        run(*arguments)
     except grpc.RpcError as error:
         status = rpc_status.from_call(error)
         return reason_in(status) if status else error.code().name
@@ -63,9 +109,16 @@ def basic(user, password):
     return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
 
+def caller(over, authorization=None):
+    return call(over, "SecurityService.GetCaller", {}, authorization).user
+
+
+def change(method, **fields):
+    return call(admin, f"SecurityService.{method}", fields)
+
+
 admin = channel(given["brokers"][0], given["admin"])
 plain = [channel(address) for address in given["brokers"]]
-change = lambda method, **fields: call(admin, f"SecurityService.{method}", fields)
 call(admin, "AdminService.CreateTopic", {"topic": {"name": "shop", "partitions": 3}})
 call(admin, "QueueService.ConfigureQueue", {"topic": "shop", "group": "mailer"})
 change("SetUser", name="python", password="pässword: long")
@@ -73,9 +126,8 @@ token = change("CreateToken", user="python")
 bearer = f"Bearer {token.secret}"
 expired = change("CreateToken", user="python", lifetimeMs=1)
 
-for address, over in zip(given["brokers"], plain):
-    who = lambda authorization, over=over: call(over, "SecurityService.GetCaller", {}, authorization)
-    expect([who(basic("python", "pässword: long")).user, who(bearer).user], ["python", "python"], "logins")
+for address, over in zip(given["brokers"], plain, strict=True):
+    expect([caller(over, basic("python", "pässword: long")), caller(over, bearer)], ["python", "python"], "logins")
     for authorization, reason in [
         (None, "CREDENTIALS_REQUIRED"),
         (basic("python", "a wrong password"), "CREDENTIALS_REFUSED"),
@@ -84,13 +136,18 @@ for address, over in zip(given["brokers"], plain):
         ("Bearer not.a.jwt", "CREDENTIALS_REFUSED"),
         (f"Bearer {expired.secret}", "CREDENTIALS_EXPIRED"),
     ]:
-        expect(refusal(lambda: who(authorization)), reason, authorization)
-    expect(refusal(lambda: who(None, channel(address, given["stranger"]))), "CREDENTIALS_REFUSED", "the certificate of a user that is not stored")
-    assert refusal(lambda: who(bearer, grpc.insecure_channel(address))) in ["ENCRYPTION_REQUIRED", "UNAVAILABLE"], "a call without TLS"
+        expect(refusal(caller, over, authorization), reason, authorization)
+    stranger = channel(address, given["stranger"])
+    expect(refusal(caller, stranger), "CREDENTIALS_REFUSED", "the certificate of a user that is not stored")
+    without_tls = refusal(caller, grpc.insecure_channel(address), bearer)
+    assert without_tls in ["ENCRYPTION_REQUIRED", "UNAVAILABLE"], "a call without TLS"
     for name, request in given["forbidden"]:
-        expect(refusal(lambda: call(over, name, request, bearer)), "PERMISSION_DENIED", name)
+        expect(refusal(call, over, name, request, bearer), "PERMISSION_DENIED", name)
 
-rules = [{"principal": "user:python", "operation": "read", "resource": resource, "name": "*"} for resource in ["topic", "group"]]
+rules = [
+    {"principal": "user:python", "operation": "read", "resource": resource, "name": "*"}
+    for resource in ["topic", "group"]
+]
 change("ChangeRules", add=rules)
 leader = call(admin, "AdminService.GetTopic", {"name": "shop"}).topic.partition_states[0].leader_node_id
 over = plain[leader - 1]
@@ -104,14 +161,21 @@ def open_stream(name, first):
     return call(over, name, iter(requests.get, None), bearer)
 
 
-subscription = open_stream("FetchService.Subscribe", {"add": {"subscriptionId": 1, "topic": "shop", "position": {"named": 1}}})
+subscription = open_stream(
+    "FetchService.Subscribe", {"add": {"subscriptionId": 1, "topic": "shop", "position": {"named": 1}}}
+)
 work = open_stream("QueueService.Work", {"open": {"queueId": 1, "workerId": "python"}, "ping": 1})
 next(response for response in subscription if response.HasField("started"))
 next(work)
 began = time.monotonic()
 change("ChangeRules", remove=rules)
-expect(reason_in(next(response.end.error for response in subscription if response.HasField("end"))), "PERMISSION_DENIED", "a subscription")
-expect(refusal(lambda: list(work)), "PERMISSION_DENIED", "a worker")
+expect(
+    reason_in(next(response.end.error for response in subscription if response.HasField("end"))),
+    "PERMISSION_DENIED",
+    "a subscription",
+)
+expect(refusal(list, work), "PERMISSION_DENIED", "a worker")
 change("DeleteToken", user="python", id=token.token.id)
-expect(refusal(lambda: list(subscription)), "CREDENTIALS_REFUSED", "a stream with a revoked token")
-print(f"{len(given['forbidden'])} forbidden requests were refused by each broker; streams ended after {time.monotonic() - began:.2f} s")
+expect(refusal(list, subscription), "CREDENTIALS_REFUSED", "a stream with a revoked token")
+seconds = time.monotonic() - began
+print(f"{len(given['forbidden'])} forbidden requests were refused by each broker; streams ended after {seconds:.2f} s")

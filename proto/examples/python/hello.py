@@ -1,4 +1,7 @@
-"""Writes a record and reads it back. The argument is a gRPC target, which can contain the addresses of several brokers."""
+"""Writes a record and reads it back.
+
+The argument is a gRPC target, which can contain the addresses of several brokers.
+"""
 
 import sys
 
@@ -41,7 +44,8 @@ with grpc.insecure_channel(sys.argv[1], KEEPALIVE) as channel:
 
     record = produce_pb2.AppendRecord(key=b"python", value=b"hello")
     written = producer.Append(produce_pb2.AppendRequest(topic="greetings", records=[record]), timeout=10).records[0]
-    print(f"written: partition {written.partition}, offset {written.offset}, on disk on {written.replicas_on_disk} brokers")
+    place = f"partition {written.partition}, offset {written.offset}"
+    print(f"written: {place}, on disk on {written.replicas_on_disk} brokers")
 
     request = fetch_pb2.FetchRequest(topic="greetings", partition=written.partition, offset=written.offset)
     for batch in consumer.Fetch(request, timeout=10).batches:

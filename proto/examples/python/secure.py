@@ -1,4 +1,7 @@
-"""Logs in over TLS. The arguments are the address of a broker and the file of its authority. QUIRE_TOKEN contains an API token."""
+"""Logs in over TLS.
+
+The arguments are the address of a broker and the file of its authority. QUIRE_TOKEN contains an API token.
+"""
 
 import os
 import pathlib

@@ -5,7 +5,17 @@ import sys
 import time
 
 import grpc
-from quire.v1 import admin_pb2, admin_pb2_grpc, fetch_pb2, fetch_pb2_grpc, produce_pb2, produce_pb2_grpc, queue_pb2, queue_pb2_grpc, records_pb2
+from quire.v1 import (
+    admin_pb2,
+    admin_pb2_grpc,
+    fetch_pb2,
+    fetch_pb2_grpc,
+    produce_pb2,
+    produce_pb2_grpc,
+    queue_pb2,
+    queue_pb2_grpc,
+    records_pb2,
+)
 
 TOPIC, COUNT = f"orders-{time.time_ns()}", 100
 # The pings detect a silent broker within 15 seconds. Without them, a stream would wait for it forever.
@@ -20,7 +30,10 @@ channel = grpc.insecure_channel(sys.argv[1], KEEPALIVE)
 
 def send():
     """Sends without waiting for the responses, which come in the order of the requests."""
-    records = (produce_pb2.AppendRecord(key=f"{'eu' if n % 10 == 0 else 'us'}.{n}".encode(), value=b"a teapot") for n in range(COUNT))
+    records = (
+        produce_pb2.AppendRecord(key=f"{'eu' if n % 10 == 0 else 'us'}.{n}".encode(), value=b"a teapot")
+        for n in range(COUNT)
+    )
     requests = (produce_pb2.SendRequest(topic=TOPIC, records=[record]) for record in records)
     for response in produce_pb2_grpc.ProduceServiceStub(channel).Send(requests):
         if response.HasField("error"):
@@ -29,7 +42,10 @@ def send():
 
 
 def follow(request):
-    """Yields the records of all partitions. If the broker fails, continues on another one, without a gap or a repetition."""
+    """Yields the records of all partitions.
+
+    If the broker fails, continues on another one, without a gap or a repetition.
+    """
     while True:
         try:
             for response in fetch_pb2_grpc.FetchServiceStub(channel).Follow(request, wait_for_ready=True):
@@ -56,7 +72,9 @@ def work():
     print(f"finished {done} jobs")
 
 
-admin_pb2_grpc.AdminServiceStub(channel).CreateTopic(admin_pb2.CreateTopicRequest(topic=admin_pb2.Topic(name=TOPIC, partitions=6)), timeout=30)
+admin_pb2_grpc.AdminServiceStub(channel).CreateTopic(
+    admin_pb2.CreateTopicRequest(topic=admin_pb2.Topic(name=TOPIC, partitions=6)), timeout=30
+)
 send()
 start = records_pb2.Position(named=records_pb2.NAMED_POSITION_EARLIEST)
 european = follow(fetch_pb2.FollowRequest(topic=TOPIC, start=start, filter=records_pb2.Filter(key="eu.*")))

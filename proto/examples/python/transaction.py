@@ -1,13 +1,27 @@
-"""Shouts the next record of the topic "greetings" into the topic "shouts", exactly once. The argument is a gRPC target."""
+"""Shouts the next record of the topic "greetings" into the topic "shouts", exactly once.
+
+The argument is a gRPC target.
+"""
 
 import sys
 
 import grpc
-from quire.v1 import admin_pb2, admin_pb2_grpc, produce_pb2, queue_pb2, queue_pb2_grpc, transaction_pb2, transaction_pb2_grpc
+from quire.v1 import (
+    admin_pb2,
+    admin_pb2_grpc,
+    produce_pb2,
+    queue_pb2,
+    queue_pb2_grpc,
+    transaction_pb2,
+    transaction_pb2_grpc,
+)
 
 channel = grpc.insecure_channel(sys.argv[1])
-admin_pb2_grpc.AdminServiceStub(channel).CreateTopic(admin_pb2.CreateTopicRequest(topic=admin_pb2.Topic(name="shouts")), timeout=30)
-[job] = queue_pb2_grpc.QueueServiceStub(channel).Take(queue_pb2.TakeRequest(topic="greetings", group="shouters", max_wait_ms=10_000), timeout=30).jobs
+admin_pb2_grpc.AdminServiceStub(channel).CreateTopic(
+    admin_pb2.CreateTopicRequest(topic=admin_pb2.Topic(name="shouts")), timeout=30
+)
+take = queue_pb2.TakeRequest(topic="greetings", group="shouters", max_wait_ms=10_000)
+[job] = queue_pb2_grpc.QueueServiceStub(channel).Take(take, timeout=30).jobs
 
 # The record is written if and only if the job is done.
 request = transaction_pb2.TransactRequest(

@@ -1,4 +1,7 @@
-"""Runs the records of the topic "greetings" as jobs, until none has come for two seconds. The argument is a gRPC target."""
+"""Runs the records of the topic "greetings" as jobs, until none has come for two seconds.
+
+The argument is a gRPC target.
+"""
 
 import sys
 

@@ -1,7 +1,5 @@
 """Handlers that a module declares, which its senders and the worker command share."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import os
@@ -9,31 +7,33 @@ from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
 from contextlib import suppress
 from functools import cached_property, update_wrapper
 from importlib.util import find_spec
-from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar, get_args, get_origin, get_type_hints, overload
+from typing import Any, Protocol, Unpack, get_args, get_origin, get_type_hints, overload
 
 from ._background import run, submit
 from ._blocking import Client, Topic, connect
 from ._encode import Outgoing, encode, encode_chunks
 from ._errors import QuireError
 from ._job import Job
-from ._options import ConnectOptions, Duration, GroupOptions, Hook, SendOptions, WorkOptions, check_options
-from ._records import Serializer, V
+from ._options import (
+    ConnectOptions,
+    Duration,
+    GroupOptions,
+    Hook,
+    SendOptions,
+    WorkOptions,
+    check_options,
+    without_alias,
+)
+from ._records import Serializer
 from ._values import convert, typed
 from ._writer import Sent
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
-R = TypeVar("R")
-T = TypeVar("T")
-Setup = TypeVar("Setup", bound=Callable[[Client], object])
 
 
 class _QueueDecorator(Protocol):
     @overload
-    def __call__(self, handler: Callable[[Job[V]], Coroutine[Any, Any, R]], /) -> Queue[V, R]: ...
+    def __call__[V, R](self, handler: Callable[[Job[V]], Coroutine[Any, Any, R]], /) -> Queue[V, R]: ...
     @overload
-    def __call__(self, handler: Callable[[Job[V]], R], /) -> Queue[V, R]: ...
+    def __call__[V, R](self, handler: Callable[[Job[V]], R], /) -> Queue[V, R]: ...
 
 
 class App:
@@ -71,7 +71,7 @@ class App:
 
         return declare
 
-    def on_start(self, setup: Setup) -> Setup:
+    def on_start[Setup: Callable[[Client], object]](self, setup: Setup) -> Setup:
         """Declares a function that each worker process calls with the client before its first job."""
         self._setups.append(setup)
         return setup
@@ -91,7 +91,7 @@ def _has_opentelemetry() -> bool:
     return find_spec("opentelemetry") is not None and find_spec("opentelemetry.trace") is not None
 
 
-class Queue(Generic[V, R]):
+class Queue[V, R]:
     """A handler with its topic and group. Its methods create these if they are missing."""
 
     def __init__(self, app: App, name: str, group: str, handler: Callable[[Job[V]], Any], options: WorkOptions) -> None:
@@ -114,7 +114,7 @@ class Queue(Generic[V, R]):
         return run(self._write([encode(self._serializer, value, options)]))[0]
 
     def send_all(self, values: Iterable[V], options: Callable[[V], SendOptions] | None = None) -> list[Sent]:
-        return [sent for chunk in encode_chunks(self._serializer, values, options) for sent in run(self._write(chunk))]
+        return [*run(self._write(chunk)) for chunk in encode_chunks(self._serializer, values, options)]
 
     def result(self, job: Sent | str, *, timeout: Duration | None = None) -> R:
         """Waits for what the handler returns. The queue needs `keep_finished`."""
@@ -136,7 +136,7 @@ class Queue(Generic[V, R]):
         result: R = convert(value, self._types[1])
         return result
 
-    async def _creating(self, act: Callable[[], Awaitable[T]]) -> T:
+    async def _creating[T](self, act: Callable[[], Awaitable[T]]) -> T:
         """Creates nothing that exists, so a sender needs no permission for that."""
         topic = self.topic._topic
         try:
@@ -167,7 +167,7 @@ class Queue(Generic[V, R]):
 def _types_of(handler: Callable[..., object]) -> tuple[Any, Any]:
     """Returns the types of the value and of the result."""
     hints = get_type_hints(handler, include_extras=True) if inspect.isroutine(handler) else {}
-    job = hints.get(next(iter(inspect.signature(handler).parameters), ""), Job) if hints else Job
+    job = without_alias(hints.get(next(iter(inspect.signature(handler).parameters), ""), Job)) if hints else Job
     if job is not Any and (get_origin(job) or job) is not Job:
         raise TypeError(f"{handler.__name__} gets a job, not {job!r}; annotate its argument as quiremq.Job[…]")
     return next(iter(get_args(job)), Any), hints.get("return", Any)

@@ -1,17 +1,13 @@
 """The event loop on which the blocking client runs the client for asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 import concurrent.futures
 import threading
 from collections.abc import Coroutine
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 
 from ._hosts import NativeThread, native_lock, note_caller, prepare_process
-
-T = TypeVar("T")
 
 _lock = threading.Lock()
 # One loop serves all clients, because gRPC wakes every loop of a process for each event.
@@ -49,7 +45,7 @@ def is_in_background() -> bool:
         return False
 
 
-def submit(coroutine: Coroutine[Any, Any, T]) -> concurrent.futures.Future[T]:
+def submit[T](coroutine: Coroutine[Any, Any, T]) -> concurrent.futures.Future[T]:
     """The coroutine gets a copy of the caller's context."""
     try:
         loop = background_loop()
@@ -60,7 +56,7 @@ def submit(coroutine: Coroutine[Any, Any, T]) -> concurrent.futures.Future[T]:
     return asyncio.run_coroutine_threadsafe(coroutine, loop)
 
 
-def run(coroutine: Coroutine[Any, Any, T]) -> T:
+def run[T](coroutine: Coroutine[Any, Any, T]) -> T:
     if is_in_background():
         coroutine.close()
         raise RuntimeError("an async handler cannot call the blocking client; remove `async`, or use quiremq.aio")
@@ -71,7 +67,7 @@ def run(coroutine: Coroutine[Any, Any, T]) -> T:
                 # Python handles a signal only between two waits, if another thread has received it or on Windows.
                 future.exception(timeout=0.5)
                 break
-            except concurrent.futures.TimeoutError:
+            except TimeoutError:
                 continue
         return future.result()
     finally:

@@ -1,12 +1,10 @@
 """A worker whose handler gets many jobs at once."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import deque
 from collections.abc import Callable
-from typing import Any
+from typing import Any, override
 
 from ._connection import Connection
 from ._isolation import isolation
@@ -15,7 +13,7 @@ from ._options import Duration, in_range, milliseconds, refuse
 from ._records import Serializer
 from ._worker import HELD_MAX, Worker
 
-Batch = list[Job[Any]]
+type Batch = list[Job[Any]]
 
 
 class BatchWorker(Worker):
@@ -46,6 +44,7 @@ class BatchWorker(Worker):
         self._tasks: dict[str, asyncio.Task[Any] | None] = {}
         self._timer: asyncio.TimerHandle | None = None
 
+    @override
     def _submit(self, job: Job[Any]) -> None:
         self._gathered.append((job, 0 if job is self._suspect else time.monotonic() + self._wait))
         if self._timer is None or len(self._gathered) >= self._size or job is self._suspect:
@@ -72,6 +71,7 @@ class BatchWorker(Worker):
                 self._handlers.submit(batch)
         return None
 
+    @override
     async def _call(self, batch: Batch) -> None:
         jobs = [job for job in batch if self._is_readable(job)]
         if not jobs:
@@ -86,6 +86,7 @@ class BatchWorker(Worker):
             if isinstance(error, KeyboardInterrupt) and self._handlers.is_async:
                 raise
 
+    @override
     def _check_running(self, job: Job[Any], now: float) -> bool:
         """Only the timeout cancels an `async` handler. After any other end of one job, the others go on."""
         has_timed_out = super()._check_running(job, now)
@@ -116,6 +117,7 @@ class BatchWorker(Worker):
                 self._returned(job, element)
         return None
 
+    @override
     def _ended(self, batch: Batch) -> None:
         self._batches -= 1
         for job in batch:
@@ -125,10 +127,12 @@ class BatchWorker(Worker):
             self._max_jobs = self._wanted_jobs(0)
         self._form_soon(0)
 
+    @override
     def _has_waited_too_long(self, job: Job[Any], now: float) -> bool:
         is_full = self._batches == self._concurrency
         return now >= job._begin_by or (is_full and super()._has_waited_too_long(job, now))
 
+    @override
     def _wanted_jobs(self, timed_out: int) -> int:
         running = sum(job._started_at > 0 and not job._is_settled for job in self._jobs.values())
         return running + (self._concurrency - self._batches) * self._size

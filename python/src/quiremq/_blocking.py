@@ -3,10 +3,8 @@
 Values are encoded and iterables are read in the caller's thread.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterable
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
+from typing import Any, Self, TypeForm, Unpack, overload
 
 from . import _reader, _schedules, aio
 from ._background import background_loop, is_in_background
@@ -29,15 +27,10 @@ from ._options import (
     WorkOptions,
     check_options,
 )
-from ._records import JSON, Record, Serializer, V
+from ._records import JSON, Record, Serializer
 from ._schedules import Schedule
 from ._values import convert
 from ._writer import Sent
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
-R = TypeVar("R")
 
 
 def connect(brokers: str | Iterable[str] = "localhost:9701", **options: Unpack[ConnectOptions]) -> Client:
@@ -55,7 +48,7 @@ class Client:
     def __init__(self, client: aio.Client) -> None:
         self._client = client
 
-    def __enter__(self) -> Client:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -64,7 +57,7 @@ class Client:
     @overload
     def topic(self, name: str) -> Topic[Any]: ...
     @overload
-    def topic(self, name: str, serializer: Serializer[V]) -> Topic[V]: ...
+    def topic[V](self, name: str, serializer: Serializer[V]) -> Topic[V]: ...
     def topic(self, name: str, serializer: Serializer[Any] = JSON) -> Topic[Any]:
         """Returns a handle without contacting a broker."""
         return Topic(self._client.topic(name, serializer))
@@ -116,7 +109,7 @@ class Consumer(Member):
     """Handles the records of its partitions until it is closed."""
 
 
-class Topic(Generic[V]):
+class Topic[V]:
     def __init__(self, topic: aio.Topic[V]) -> None:
         self.name = topic.name
         self._topic, self._serializer = topic, topic._serializer
@@ -138,9 +131,9 @@ class Topic(Generic[V]):
         After an error, some of the values may be written.
         """
         chunks = encode_chunks(self._serializer, values, options)
-        return [sent for chunk in chunks for sent in _run(self._topic._write(chunk))]
+        return [*_run(self._topic._write(chunk)) for chunk in chunks]
 
-    def read(self, **options: Unpack[ReadOptions]) -> Generator[Record[V], None, None]:
+    def read(self, **options: Unpack[ReadOptions]) -> Generator[Record[V]]:
         """Yields each record once, without a group. It waits for new records unless `follow` is False."""
         check_options(options, ReadOptions)
         # The event loop closes this generator when it is dropped, which ends the stream.
@@ -168,7 +161,7 @@ class Topic(Generic[V]):
         return Worker(_run(self._topic.work(group, handler, **options)))
 
     @overload
-    def result(self, group: str, job: Sent | str, *, timeout: Duration | None = None, as_type: type[R]) -> R: ...
+    def result[R](self, group: str, job: Sent | str, *, timeout: Duration | None = None, as_type: TypeForm[R]) -> R: ...
     @overload
     def result(self, group: str, job: Sent | str, *, timeout: Duration | None = None, as_type: Any = Any) -> Any: ...
     def result(self, group: str, job: Sent | str, *, timeout: Duration | None = None, as_type: Any = Any) -> Any:

@@ -1,8 +1,6 @@
 """Calls and streams to one broker at a time, which passes them on to the leaders. Another broker replaces it when it
 fails or falls silent."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import logging
@@ -13,7 +11,7 @@ from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Coroutine,
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any
 
 import grpc
 from google.protobuf.message import Message
@@ -24,11 +22,9 @@ from ._hosts import prepare_process, start_poller
 from ._lookout import CHECK_SECONDS, Lookout
 from ._options import Duration, Secret, Tls, refuse, seconds
 
-if TYPE_CHECKING:
-    from ._tracing import Tracing
+# This module needs OpenTelemetry, which is optional.
+lazy from ._tracing import Tracing
 
-M = TypeVar("M", bound=Message)
-T = TypeVar("T")
 log = logging.getLogger("quiremq")
 
 ATTEMPT_SECONDS = 15.0
@@ -152,7 +148,6 @@ class Connection:
         self._silence = max(0.3, seconds("silence_timeout", silence_timeout))
         self._discovered: list[str] = []
         self._channels: dict[str, grpc.aio.Channel] = {}
-        self._streams: dict[grpc.aio.StreamStreamCall[Any, Any], str] = {}
         self._lookouts: dict[str, Lookout] = {}
         self._node_ids: dict[str, int] = {}
         self._address: str | None = None
@@ -191,13 +186,12 @@ class Connection:
             await self._close_channel(address)
 
     async def _close_channel(self, address: str) -> None:
-        # Older releases of gRPC end only the calls that some task awaits at this moment.
-        for call in [call for call, at in self._streams.items() if at == address]:
-            call.cancel()
         if channel := self._channels.pop(address, None):
             await channel.close(None)
 
-    async def call(self, method: str, request: Message, response: type[M], retries: Retries | None = None) -> M:
+    async def call[M: Message](
+        self, method: str, request: Message, response: type[M], retries: Retries | None = None
+    ) -> M:
         """Calls a method that is safe to repeat."""
         retries = retries or self.retries()
         while True:
@@ -206,7 +200,7 @@ class Connection:
             except QuireError as error:
                 await retries.pause(error)
 
-    async def attempt(self, method: str, request: Message, response: type[M], timeout: float) -> M:
+    async def attempt[M: Message](self, method: str, request: Message, response: type[M], timeout: float) -> M:
         address, login = await self._choose(timeout), self._login
         try:
             with self._lookout(address).during_call():
@@ -215,12 +209,13 @@ class Connection:
             await self._note_failure(error, address, login)
             raise
 
-    async def stream(self, method: str, requests: AsyncIterator[Message], response: type[M]) -> AsyncGenerator[M, None]:
+    async def stream[M: Message](
+        self, method: str, requests: AsyncIterator[Message], response: type[M]
+    ) -> AsyncGenerator[M]:
         """Runs one stream. Closing the generator cancels it."""
         address, login = await self._choose(ATTEMPT_SECONDS), self._login
         start = self._channel(address).stream_stream(f"/quire.v1.{method}", _serialize, response.FromString)
         call = start(metadata=tuple(self._headers.items()))
-        self._streams[call] = address
         writing = start_task(_write_all(call, requests))
         try:
             with self._lookout(address).during_call():
@@ -230,15 +225,16 @@ class Connection:
             await self._note_failure(error, address, login)
             raise
         finally:
-            del self._streams[call]
             writing.cancel()
             call.cancel()
 
-    async def _call_at(self, address: str, method: str, request: Message, response: type[M], timeout: float) -> M:
+    async def _call_at[M: Message](
+        self, address: str, method: str, request: Message, response: type[M], timeout: float
+    ) -> M:
         start = self._channel(address).unary_unary(f"/quire.v1.{method}", _serialize, response.FromString)
         return await self._await(start(request, timeout=timeout, metadata=tuple(self._headers.items())), address)
 
-    async def _await(self, answer: Awaitable[T], address: str, timeout: float | None = None) -> T:
+    async def _await[T](self, answer: Awaitable[T], address: str, timeout: float | None = None) -> T:
         """gRPC raises CancelledError if its channel closes. A task of its own tells that from a cancelled caller."""
         task = asyncio.ensure_future(answer)
         task.add_done_callback(retrieve)
@@ -279,7 +275,9 @@ class Connection:
         if (secret := self._secret) is None:
             return
         try:
-            secret = await asyncio.wait_for(asyncio.to_thread(secret), self.timeout) if callable(secret) else secret
+            if callable(secret):
+                async with asyncio.timeout(self.timeout):
+                    secret = await asyncio.to_thread(secret)
         except Exception as problem:
             raise transient("CREDENTIALS_REQUIRED", f"the function for the secret has failed: {problem!r}") from problem
         if not isinstance(secret, str):
@@ -420,13 +418,12 @@ class Connection:
 
 def _load_tracing() -> Tracing:
     try:
-        from ._tracing import Tracing
+        return Tracing()
     except ImportError:
         raise refuse("tracing", True, "install the package opentelemetry-api") from None
-    return Tracing()
 
 
-def start_task(coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+def start_task[T](coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
     """Bypasses the loop's task factory. An eager one would run the task before its caller has stored it."""
     return asyncio.Task(coroutine)
 

@@ -1,7 +1,5 @@
 """A member of a consumer group, on a Consume stream. The broker joins the group and commits the offsets."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time
@@ -9,7 +7,7 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any
+from typing import Any, override
 
 from . import _proto as pb
 from ._connection import Connection, log, start_task
@@ -110,6 +108,7 @@ class Consumer(Member):
         self._processed: dict[int, pb.ConsumePosition] = {}
         self._released: list[pb.ConsumePosition] = []
 
+    @override
     async def _prepare(self) -> None:
         # Otherwise a wrong name would show only when the first record has failed.
         if self._dead_letters is not None:
@@ -121,6 +120,7 @@ class Consumer(Member):
             topic=self._topic, partition=partition.number, generation=partition.generation, offset=partition.processed
         )
 
+    @override
     def _first_request(self) -> pb.ConsumeRequest:
         self._processed.clear()
         request = pb.ConsumeRequest(open=self._open)
@@ -133,6 +133,7 @@ class Consumer(Member):
             request.open.held.append(pb.HeldPartition(processed=self._position(partition), next_offset=next_offset))
         return request
 
+    @override
     def _next_request(self) -> pb.ConsumeRequest | None:
         if not self._processed and not self._released:
             return None
@@ -140,12 +141,15 @@ class Consumer(Member):
         self._processed, self._released = {}, []
         return request
 
+    @override
     def _last_request(self) -> pb.ConsumeRequest:
         return pb.ConsumeRequest(processed=map(self._position, self._partitions.values()), leave=True)
 
+    @override
     def _is_admission(self, response: pb.ConsumeResponse) -> bool:
         return response.member_id != ""
 
+    @override
     def _receive(self, response: pb.ConsumeResponse) -> None:
         for position in response.lost:
             if partition := self._partitions.pop(position.partition, None):
@@ -272,13 +276,16 @@ class Consumer(Member):
         headers = kept[: 100 - len(added)] + added
         await writer.write([encode(JSON, record.raw_value, {"key": record.key, "headers": headers})])
 
+    @override
     def _stop_taking(self) -> None:
         for recovery in self._recoveries.values():
             recovery.cancel()
 
+    @override
     def _is_busy(self) -> bool:
         return bool(self._busy)
 
+    @override
     def _abandon(self) -> None:
         self._stop_taking()
         self._handlers.close()

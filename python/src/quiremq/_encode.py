@@ -1,7 +1,5 @@
 """Turns the arguments of `send` into a record. The broker checks the ranges of the job options."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import NamedTuple
@@ -9,7 +7,7 @@ from typing import NamedTuple
 from . import _proto as pb
 from ._errors import QuireError
 from ._options import SendOptions, check_options, in_range, milliseconds, time_ms
-from ._records import Serializer, V
+from ._records import Serializer
 
 CHUNK_RECORDS = 5_000
 CHUNK_BYTES = 4 << 20
@@ -30,7 +28,7 @@ def _bytes(text: str | bytes) -> bytes:
     return text.encode() if isinstance(text, str) else text
 
 
-def encode(serializer: Serializer[V], value: V, options: SendOptions) -> Outgoing:
+def encode[V](serializer: Serializer[V], value: V, options: SendOptions) -> Outgoing:
     if options:
         check_options(options, SendOptions)
     key, partition = options.get("key"), options.get("partition")
@@ -87,7 +85,7 @@ def _job_options(options: SendOptions) -> pb.JobOptions:
     )
 
 
-def encode_chunks(
+def encode_chunks[V](
     serializer: Serializer[V], values: Iterable[V], options: Callable[[V], SendOptions] | None
 ) -> Iterator[list[Outgoing]]:
     if isinstance(values, (str, bytes, Mapping)):

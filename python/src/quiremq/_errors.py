@@ -1,9 +1,8 @@
 """The errors of the client, and their conversion from gRPC. The reasons are those of the TypeScript client."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
+from typing import override
 
 import grpc
 from google.protobuf.message import DecodeError
@@ -41,7 +40,7 @@ _FAILURES = [
     ("Connection refused", "no connection to the broker could be made: nothing listens at its address"),
     ("DNS resolution failed|errors resolving", "no connection to the broker could be made: its host name is not known"),
     ("failed to connect", "no connection to the broker could be made"),
-    ("(?i)ping timeout|keepalive watchdog", "the broker has stopped answering (silence_timeout)"),
+    ("(?i)ping timeout", "the broker has stopped answering (silence_timeout)"),
 ]
 # The fields of the protocol whose options have other names, apart from the path of their message.
 _OPTIONS = {
@@ -79,6 +78,7 @@ class QuireError(Exception):
         """The pause in seconds that the broker has asked for."""
         self._may_be_carried_out = reason in ("WRITE_OUTCOME_UNKNOWN", "BROKER_UNREACHABLE", "DEADLINE")
 
+    @override
     def __str__(self) -> str:
         return f"{self.reason}: {self.message}"
 
@@ -134,7 +134,7 @@ def _describe(code: grpc.StatusCode, text: str) -> str:
         return "the broker did not answer in time"
     if code == _Code.UNIMPLEMENTED:
         return "the broker does not implement the request"
-    if sizes := re.search(r"larger than max \((\d+) vs\.? (\d+)\)", text):
+    if sizes := re.search(r"larger than max \((\d+) vs\. (\d+)\)", text):
         return f"a message has {sizes[1]} bytes; the limit is {sizes[2]}"
     if status := re.search(r"http2 header with status: (\d+)", text):
         return f"the answer has the HTTP status {status[1]}; check the address and any proxy"

@@ -1,7 +1,5 @@
 """The settings and the counts of queue groups."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from . import _proto as pb

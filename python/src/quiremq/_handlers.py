@@ -1,27 +1,25 @@
 """Runs a user's handler concurrently: a coroutine function in tasks, and any other function in threads."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import time
 import traceback
+from annotationlib import Format
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, AsyncExitStack, suppress
 from contextvars import copy_context
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from ._connection import start_task
 from ._hosts import handler_threads
 from ._options import Hook
 
-T = TypeVar("T")
 # Handlers that never wait let the event loop run after this time.
 TASK_SECONDS = 0.002
 
 
-class Handlers(Generic[T]):
+class Handlers[T]:
     """Calls `run` for each submitted item, and later `ended` on the event loop.
 
     `run` is a coroutine function that awaits nothing but `call`, and raises nothing. With a plain handler it therefore
@@ -90,12 +88,13 @@ class Handlers(Generic[T]):
     async def _serve_in_task(self) -> None:
         """A task for each item would triple the cost of a short job, so a task goes on while it is as good as new."""
         ends_at, context = time.monotonic() + TASK_SECONDS, copy_context()
-        is_cancelled = getattr(asyncio.current_task(), "cancelling", lambda: 0)
+        task = asyncio.current_task()
+        assert task is not None
         while self._for_tasks:
             item = self._for_tasks.popleft()
             await self._run(item)
             self._ended(item)
-            if time.monotonic() >= ends_at or is_cancelled() or copy_context() != context:
+            if time.monotonic() >= ends_at or task.cancelling() or copy_context() != context:
                 break
 
     def _serve(self) -> None:
@@ -136,8 +135,9 @@ class Handlers(Generic[T]):
 
 def _takes_one_argument(handler: Callable[..., object]) -> bool:
     try:
-        signature = inspect.signature(handler, follow_wrapped=False)
-    except (TypeError, ValueError):
+        # An annotation may name a class that only the type checker imports.
+        signature = inspect.signature(handler, follow_wrapped=False, annotation_format=Format.FORWARDREF)
+    except TypeError, ValueError:
         return True  # Some built-in functions have no signature.
     try:
         signature.bind(None)

@@ -1,7 +1,5 @@
 """Adapts gRPC to the process that hosts it: one that forks, or whose threads gevent has turned into greenlets."""
 
-from __future__ import annotations
-
 import gc
 import os
 import sys
@@ -10,9 +8,9 @@ from collections.abc import Callable
 from contextvars import ContextVar
 from importlib import import_module
 from queue import SimpleQueue
-from typing import Any, Generic, TypeVar
+from typing import Any, override
 
-T = TypeVar("T")
+lazy from gevent.queue import Queue as GreenletQueue
 
 _first_pid: int | None = None
 # The hub of the greenlet that calls the blocking client. Its handlers run there, so they can share its sockets.
@@ -109,7 +107,7 @@ def start_poller() -> None:
     core.init_grpc_aio()
 
 
-class HandlerThreads(Generic[T]):
+class HandlerThreads[T]:
     """Threads that take items from one queue. Only the event loop calls `start` and `put`."""
 
     def __init__(self) -> None:
@@ -126,18 +124,19 @@ class HandlerThreads(Generic[T]):
         return self._queue.get()
 
 
-class _HandlerGreenlets(HandlerThreads[T]):
+class _HandlerGreenlets[T](HandlerThreads[T]):
     """A queue of gevent belongs to the thread that has created it, so every step is passed to the hub."""
 
     def __init__(self, gevent: Any) -> None:
         self._spawn = gevent.spawn
         self._in_hub = (_caller_hub.get() or gevent.get_hub()).loop.run_callback_threadsafe
-        make_queue = import_module("gevent.queue").Queue
-        self._in_hub(lambda: setattr(self, "_queue", make_queue()))
+        self._in_hub(lambda: setattr(self, "_queue", GreenletQueue()))
 
+    @override
     def start(self, serve: Callable[[], object]) -> None:
         self._in_hub(self._spawn, serve)
 
+    @override
     def put(self, item: T) -> None:
         self._in_hub(lambda: self._queue.put_nowait(item))
 

@@ -5,8 +5,6 @@ bounded, and reservations take at most a quarter of a busy process's time. The r
 src/client/queue/isolation.ts.
 """
 
-from __future__ import annotations
-
 import time
 from typing import Protocol
 

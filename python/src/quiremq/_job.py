@@ -1,23 +1,19 @@
 """A job as its handler sees it, and the result that each way of ending it gives."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 import traceback
 from collections.abc import Mapping
 from contextlib import suppress
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
-from typing import TypeVar
+from typing import Any
 
 from . import _proto as pb
 from ._encode import DELAY_MS_MAX, encode
 from ._errors import QuireError
 from ._handlers import error_text, valid_text
 from ._options import Duration, milliseconds, refuse
-from ._records import JSON, Record, Serializer, V, to_json
-
-W = TypeVar("W")
+from ._records import JSON, Record, Serializer, to_json
 
 # After this time, the brokers know of a pause and hand out no more jobs of its tenant.
 LOCAL_PAUSE_SECONDS = 2.0
@@ -39,7 +35,7 @@ class DeadLetter(Exception):
     """Raise it in a handler to give the job up without further attempts. Its message is stored with the job."""
 
 
-class Job(Record[V]):
+class Job[V](Record[V]):
     """A record that this worker has leased."""
 
     __slots__ = (
@@ -70,7 +66,7 @@ class Job(Record[V]):
         self._is_settled = self._has_seen_abort = False
 
     @classmethod
-    def of(
+    def of[W](
         cls,
         value: W,
         *,
@@ -151,7 +147,7 @@ class Job(Record[V]):
                 self._task.cancel()
 
 
-def result_of_return(job: Job[V], returned: object) -> pb.JobResult:
+def result_of_return(job: Job[Any], returned: object) -> pb.JobResult:
     """The job is done even if its result cannot be stored. It then has an error in place of the result."""
     if job._has_seen_abort:
         return pb.JobResult(token=job._token, outcome=pb.OUTCOME_RETRY)
@@ -177,7 +173,7 @@ def doubt_about(returned: object) -> str | None:
     return None
 
 
-def result_of_error(job: Job[V], error: BaseException) -> pb.JobResult:
+def result_of_error(job: Job[Any], error: BaseException) -> pb.JobResult:
     if isinstance(error, Retry):
         return pb.JobResult(token=job._token, outcome=pb.OUTCOME_RETRY, delay_ms=error._delay_ms)
     if isinstance(error, DeadLetter):

@@ -1,9 +1,7 @@
 """Notices that a broker hangs or is cut off, long before a ping times out."""
 
-from __future__ import annotations
-
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Generator
 from contextlib import contextmanager
 
 CHECK_SECONDS = 1.0
@@ -23,7 +21,7 @@ class Lookout:
         self._task: asyncio.Task[None] | None = None
 
     @contextmanager
-    def during_call(self) -> Iterator[None]:
+    def during_call(self) -> Generator[None]:
         self._calls += 1
         self._was_used = True
         if self._task is None or self._task.done():

@@ -1,7 +1,5 @@
 """What a worker and a consumer share: a stream that is opened again after failures, and a clean stop."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

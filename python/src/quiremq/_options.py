@@ -1,7 +1,5 @@
 """The keyword arguments of the public methods, which the blocking and the asyncio client share."""
 
-from __future__ import annotations
-
 import json
 import math
 import os
@@ -11,16 +9,15 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import cache
 from numbers import Integral
-from types import UnionType
-from typing import Any, Literal, TypedDict, Union, get_args, get_origin, get_type_hints, overload
+from typing import Any, Literal, TypeAliasType, TypedDict, Union, get_args, get_origin, get_type_hints, overload
 
 from ._errors import QuireError
 
-Duration = float | timedelta
+type Duration = float | timedelta
 """A number means seconds."""
-Secret = str | Callable[[], str]
+type Secret = str | Callable[[], str]
 """A function is called again when a broker refuses the secret."""
-Hook = Callable[[Any], AbstractContextManager[object] | AbstractAsyncContextManager[object]]
+type Hook = Callable[[Any], AbstractContextManager[object] | AbstractAsyncContextManager[object]]
 """Gets the argument of a handler, and returns a context manager within which the handler runs."""
 
 
@@ -149,9 +146,15 @@ def refuse(name: str, value: object, remedy: str) -> QuireError:
     return QuireError("INVALID_SETTING", f"{name} is {value!r}; {remedy}", {"setting": name})
 
 
+def without_alias(hint: object) -> object:
+    """Returns the type that a `type` statement names, or the hint itself."""
+    return without_alias(hint.__value__) if isinstance(hint, TypeAliasType) else hint
+
+
 def _classes(hint: object) -> tuple[type, ...]:
+    hint = without_alias(hint)
     origin = get_origin(hint) or hint
-    if origin in (Union, UnionType):
+    if origin is Union:
         return tuple(each for member in get_args(hint) for each in _classes(member) if each is not type(None))
     return (origin,) if isinstance(origin, type) else (str,)  # Every Literal is a string.
 

@@ -1,7 +1,5 @@
 """Reads a topic through Follow streams. Each stream resumes at the offsets of the one before."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Mapping
 from contextlib import aclosing
 from datetime import datetime
@@ -58,7 +56,7 @@ async def read_batches(
     partitions: Iterable[int] = (),
     key: str = "",
     where: str = "",
-) -> AsyncGenerator[list[pb.FollowedRecord], None]:
+) -> AsyncGenerator[list[pb.FollowedRecord]]:
     request = pb.FollowRequest(
         topic=topic,
         partitions=partitions,

@@ -1,20 +1,18 @@
 """Values and records as bytes. The formats are those of the TypeScript client."""
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
-from typing import Any, Generic, NoReturn, Protocol, TypeVar
+from typing import Any, NoReturn, Protocol, override
 
 import msgspec
 
 from . import _proto as pb
 from ._errors import QuireError
 
-V = TypeVar("V")
+_NOT_JSON = sentinel("_NOT_JSON")
 
 
-class Serializer(Protocol[V]):
+class Serializer[V](Protocol):
     """Converts the values of a topic to bytes and back. None stands for a record without a value."""
 
     def serialize(self, value: V, /) -> bytes | None: ...
@@ -78,7 +76,7 @@ def to_json(value: object) -> bytes:
 def from_json(data: bytes, otherwise: object) -> Any:
     try:
         return _parse(data.decode())
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return otherwise
 
 
@@ -92,14 +90,14 @@ class _Json:
             return bytes(value)
         if isinstance(value, str):
             with suppress(UnicodeEncodeError):
-                if from_json(plain := value.encode(), self) is self:
+                if from_json(plain := value.encode(), _NOT_JSON) is _NOT_JSON:
                     return plain
         return to_json(value)
 
     def deserialize(self, data: bytes | None) -> Any:
         if data is None:
             return None
-        if (value := from_json(data, self)) is not self:
+        if (value := from_json(data, _NOT_JSON)) is not _NOT_JSON:
             return value
         try:
             return data.decode()
@@ -134,7 +132,7 @@ TEXT: Serializer[str] = _Text()
 BYTES: Serializer[bytes] = _Bytes()
 
 
-class Record(Generic[V]):
+class Record[V]:
     """A received record. Its fields are decoded when they are used."""
 
     __slots__ = ("_message", "_serializer", "_value")
@@ -176,5 +174,6 @@ class Record(Generic[V]):
         """Milliseconds since 1970."""
         return self._message.timestamp_ms
 
+    @override
     def __repr__(self) -> str:
         return f"{type(self).__name__}(partition={self.partition}, offset={self.offset}, key={self.key!r})"

@@ -1,7 +1,5 @@
 """Waits for the result of a job, and cancels jobs."""
 
-from __future__ import annotations
-
 import time
 from typing import Any
 

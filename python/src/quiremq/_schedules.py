@@ -1,8 +1,6 @@
 """Sets, lists and deletes the schedules of a topic."""
 
-from __future__ import annotations
-
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import NamedTuple
 
 from . import _proto as pb
@@ -10,7 +8,7 @@ from ._connection import Connection
 from ._encode import encode
 from ._errors import QuireError
 from ._options import ScheduleOptions, check_options, choice, milliseconds
-from ._records import Serializer, V
+from ._records import Serializer
 
 # In the order of the protocol's numbers.
 _OVERLAPS = ("allow", "skip", "wait")
@@ -30,7 +28,7 @@ class Schedule(NamedTuple):
     """Why a broker cannot interpret the schedule."""
 
 
-def request_of(
+def request_of[V](
     topic: str, name: str, serializer: Serializer[V], value: V, options: ScheduleOptions
 ) -> pb.SetScheduleRequest:
     check_options(options, ScheduleOptions)
@@ -86,6 +84,6 @@ def _described(schedule: pb.Schedule) -> Schedule:
         every=schedule.every_ms / 1000 or None,
         overlap=_OVERLAPS[schedule.overlap],
         missed=_MISSED[schedule.missed],
-        next_at=datetime.fromtimestamp(schedule.next_ms / 1000, timezone.utc) if schedule.next_ms else None,
+        next_at=datetime.fromtimestamp(schedule.next_ms / 1000, UTC) if schedule.next_ms else None,
         problem=schedule.problem or None,
     )

@@ -1,7 +1,5 @@
 """The worker command: keeps several processes running, and replaces those that hang or die. It never uses gRPC."""
 
-from __future__ import annotations
-
 import argparse
 import multiprocessing
 import os

@@ -1,22 +1,18 @@
 """OpenTelemetry spans, with the names and attributes of the TypeScript client. Imported only for `tracing=True`."""
 
-from __future__ import annotations
-
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Generator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from opentelemetry import context, propagate, trace
 from opentelemetry.trace import Link, Span, SpanKind, StatusCode
 
 from . import _proto as pb
+from ._encode import Outgoing
 from ._errors import QuireError
 from ._job import Job, Retry
-
-if TYPE_CHECKING:
-    from ._encode import Outgoing
-    from ._records import Record
-    from ._writer import Sent
+from ._records import Record
+from ._writer import Sent
 
 HEADERS_MAX = 100
 # The size of a record that a topic allows by default.
@@ -45,7 +41,7 @@ class Tracing:
     @contextmanager
     def process(
         self, topic: str, group: str, member_id: str, argument: Record[Any] | tuple[Job[Any], ...]
-    ) -> Iterator[None]:
+    ) -> Generator[None]:
         """The hook around a handler. The span of a batch has links to its jobs' traces, but no parent."""
         attributes = _attributes("process", topic)
         attributes |= {"messaging.consumer.group.name": group, "messaging.client.id": member_id}
@@ -70,7 +66,7 @@ class Tracing:
 
 
 @contextmanager
-def _ending(span: Span) -> Iterator[None]:
+def _ending(span: Span) -> Generator[None]:
     try:
         yield
     except Retry:

@@ -1,13 +1,11 @@
 """Reads JSON values as instances of a type."""
 
-from __future__ import annotations
-
-from typing import Any, Generic, overload
+from typing import Any, TypeForm, overload
 
 import msgspec
 
 from ._errors import QuireError
-from ._records import BYTES, JSON, Serializer, V, to_json
+from ._records import BYTES, JSON, Serializer, to_json
 
 
 def convert(value: object, kind: Any) -> Any:
@@ -28,7 +26,7 @@ def _to_model(kind: Any, value: object) -> object:
     return kind.model_validate_json(to_json(value))
 
 
-class _Typed(Generic[V]):
+class _Typed[V]:
     def __init__(self, kind: Any) -> None:
         # This refuses a type that nothing can be read as, such as a union of two dataclasses.
         self._decode = msgspec.json.Decoder(kind, dec_hook=_to_model).decode
@@ -53,7 +51,7 @@ class _Typed(Generic[V]):
 
 
 @overload
-def typed(kind: type[V]) -> Serializer[V]: ...
+def typed[V](kind: TypeForm[V]) -> Serializer[V]: ...
 @overload
 def typed(kind: Any) -> Serializer[Any]: ...
 def typed(kind: Any) -> Serializer[Any]:

@@ -1,12 +1,10 @@
 """A worker of a queue group, on a StreamJobs stream. The broker renews its leases."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter, deque
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any, Unpack, override
 
 from . import _proto as pb
 from ._connection import Connection, log
@@ -18,9 +16,6 @@ from ._job import Job, doubt_about, result_of_error, result_of_return
 from ._member import Member
 from ._options import Duration, GroupOptions, Hook, in_range, milliseconds, seconds
 from ._records import Serializer
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 TICK_SECONDS = 0.1
 BLOCKED_SECONDS = 300
@@ -90,11 +85,13 @@ class Worker(Member):
         self._overdue_seconds = 0.0
         """The longest time for which a handler has ignored its timeout."""
 
+    @override
     async def _prepare(self) -> None:
         self._queue_id = await configure(self._connection, self._queue)
         isolation.workers.add(self)
         self._tick()
 
+    @override
     def _first_request(self) -> pb.StreamJobsRequest:
         self._outbox = deque(self._unconfirmed.values())
         self._unconfirmed_progress.clear()
@@ -115,6 +112,7 @@ class Worker(Member):
         )
         return request
 
+    @override
     def _next_request(self) -> pb.StreamJobsRequest | None:
         now = time.monotonic()
         if not self._outbox and self._max_jobs == self._announced_max_jobs and now < self._sign_of_life_at:
@@ -131,9 +129,11 @@ class Worker(Member):
         within_ms = self._blocked_ms if is_limited else None
         return pb.StreamJobsRequest(max_jobs=self._max_jobs, results=results, next_within_ms=within_ms)
 
+    @override
     def _last_request(self) -> pb.StreamJobsRequest:
         return pb.StreamJobsRequest(leave=True)
 
+    @override
     def _receive(self, response: pb.StreamJobsResponse) -> None:
         if response.jobs and not self._is_leaving:
             self._job_bytes = max(self._job_bytes * 9 // 10, response.ByteSize() // len(response.jobs))
@@ -337,15 +337,18 @@ class Worker(Member):
         self._ahead, self._ended_in_tick = min(wanted, AHEAD_MAX, AHEAD_BYTES_MAX // max(1, self._job_bytes)), 0
         return self._concurrency - timed_out + self._ahead
 
+    @override
     def _stop_taking(self) -> None:
         self._max_jobs = 0
         for token in list(self._jobs):
             self._release(token)
         self._has_news.set()
 
+    @override
     def _is_busy(self) -> bool:
         return bool(self._jobs)
 
+    @override
     def _abandon(self) -> None:
         self._stop_taking()
         for token, job in self._jobs.items():

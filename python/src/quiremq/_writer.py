@@ -5,8 +5,6 @@ unanswered records can only be doubled or given up. Any broker can repeat an App
 partition, so keys are placed here, by the rules of "Keys and added partitions" in proto/README.md.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import struct
@@ -90,7 +88,7 @@ class _Write:
             self.future.set_result(None)
 
 
-_Entry = tuple[Outgoing, _Write, int]
+type _Entry = tuple[Outgoing, _Write, int]
 
 
 @dataclass

@@ -1,14 +1,12 @@
 """The client for asyncio. The blocking client in `quiremq` runs this one in a thread."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal
 import threading
-from collections.abc import AsyncGenerator, Callable, Generator, Iterable, Iterator
+from collections.abc import AsyncGenerator, Callable, Generator, Iterable
 from contextlib import aclosing, contextmanager
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
+from typing import Any, Self, TypeForm, Unpack, overload
 
 from . import _groups, _reader, _results, _schedules
 from . import _proto as pb
@@ -34,18 +32,13 @@ from ._options import (
     check_options,
     milliseconds,
 )
-from ._records import JSON, Record, Serializer, V
+from ._records import JSON, Record, Serializer
 from ._schedules import Schedule
 from ._values import convert
 from ._worker import Worker
 from ._writer import Sent, Writer
 
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
 __all__ = ["Client", "Consumer", "Topic", "Worker", "connect"]
-
-R = TypeVar("R")
 
 
 def connect(brokers: str | Iterable[str] = "localhost:9701", **options: Unpack[ConnectOptions]) -> Client:
@@ -65,10 +58,10 @@ class Client:
         self._error: Exception | None = None
         self._accepts_records = True
 
-    def __await__(self) -> Generator[Any, None, Client]:
+    def __await__(self) -> Generator[Any, None, Self]:
         return self.__aenter__().__await__()
 
-    async def __aenter__(self) -> Client:
+    async def __aenter__(self) -> Self:
         try:
             await self._connection.open()
         except BaseException:
@@ -82,7 +75,7 @@ class Client:
     @overload
     def topic(self, name: str) -> Topic[Any]: ...
     @overload
-    def topic(self, name: str, serializer: Serializer[V]) -> Topic[V]: ...
+    def topic[V](self, name: str, serializer: Serializer[V]) -> Topic[V]: ...
     def topic(self, name: str, serializer: Serializer[Any] = JSON) -> Topic[Any]:
         """Returns a handle without contacting a broker."""
         return Topic(self, name, serializer)
@@ -130,7 +123,7 @@ class Client:
             self._should_close.set()
 
 
-class Topic(Generic[V]):
+class Topic[V]:
     def __init__(self, client: Client, name: str, serializer: Serializer[V]) -> None:
         self.name = name
         self._client, self._connection, self._serializer = client, client._connection, serializer
@@ -166,9 +159,9 @@ class Topic(Generic[V]):
         After an error, some of the values may be written.
         """
         chunks = encode_chunks(self._serializer, values, options)
-        return [sent for chunk in chunks for sent in await self._write(chunk)]
+        return [*(await self._write(chunk)) for chunk in chunks]
 
-    async def read(self, **options: Unpack[ReadOptions]) -> AsyncGenerator[Record[V], None]:
+    async def read(self, **options: Unpack[ReadOptions]) -> AsyncGenerator[Record[V]]:
         """Yields each record once, without a group. It waits for new records unless `follow` is False."""
         check_options(options, ReadOptions)
         async with aclosing(_reader.read_batches(self._connection, self.name, **options)) as batches:
@@ -197,7 +190,9 @@ class Topic(Generic[V]):
         return worker
 
     @overload
-    async def result(self, group: str, job: Sent | str, *, timeout: Duration | None = None, as_type: type[R]) -> R: ...
+    async def result[R](
+        self, group: str, job: Sent | str, *, timeout: Duration | None = None, as_type: TypeForm[R]
+    ) -> R: ...
     @overload
     async def result(
         self, group: str, job: Sent | str, *, timeout: Duration | None = None, as_type: Any = Any
@@ -276,7 +271,7 @@ def _new_topic(name: str, retention: Duration | None = None, compact: bool = Fal
 
 
 @contextmanager
-def _on_stop_signal(stop: Callable[[], object]) -> Iterator[None]:
+def _on_stop_signal(stop: Callable[[], object]) -> Generator[None]:
     """Calls `stop` at the first SIGINT or SIGTERM. A second signal has its former effect."""
     is_main, pid = threading.current_thread() is threading.main_thread(), os.getpid()
     former = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM) if is_main}

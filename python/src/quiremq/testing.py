@@ -1,7 +1,5 @@
 """Fixtures for pytest, which finds them by itself. They run a real broker in a temporary folder."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import shutil

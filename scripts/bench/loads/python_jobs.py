@@ -9,13 +9,16 @@ import itertools
 import sys
 import time
 
+lazy from bullmq import Queue, Worker
+
+# Only the library of the measured system is installed.
+lazy import quiremq
+
 VALUE = {"text": "x" * 89}
 BULK = 1_000
 
 
 async def quire(addresses):
-    import quiremq
-
     topic = (await quiremq.aio.connect(addresses, timeout=120)).topic("jobs")
 
     async def work(handler, concurrency):
@@ -25,8 +28,6 @@ async def quire(addresses):
 
 
 async def bullmq(address):
-    from bullmq import Queue, Worker
-
     options = {"connection": f"redis://{address}"}
     queue = Queue("jobs", options)
 

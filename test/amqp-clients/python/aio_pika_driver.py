@@ -1,4 +1,5 @@
 """A driver of survive.ts."""
+
 import asyncio
 import itertools
 import sys
@@ -38,7 +39,9 @@ async def main():
             async with await aio_pika.connect(url) as connection:
                 print("connected")
                 channel = await connection.channel()
-                await (produce if command == "produce" else consume)(channel, await channel.declare_queue(name, durable=True))
+                await (produce if command == "produce" else consume)(
+                    channel, await channel.declare_queue(name, durable=True)
+                )
         # The library cancels the calls that wait when their connection is lost.
         except (*aio_pika.exceptions.CONNECTION_EXCEPTIONS, asyncio.CancelledError) as error:
             print(repr(error), file=sys.stderr)

@@ -1,4 +1,8 @@
-"""The application of a Celery worker, and as a program its callers. `produce` and the task `note` form a driver of survive.ts."""
+"""The application of a Celery worker, and as a program its callers.
+
+`produce` and the task `note` form a driver of survive.ts.
+"""
+
 import itertools
 import os
 import sys
@@ -14,7 +18,9 @@ backend = "rpc://" if os.environ["BACKEND"] == "rpc" else f"file://{os.getcwd()}
 
 app = Celery("celery_driver", broker=";".join(urls), backend=backend)
 app.conf.update(
-    task_queues=[Queue(name, Exchange(name, "topic"), name, queue_arguments={"x-queue-type": os.environ["QUEUE_TYPE"]})],
+    task_queues=[
+        Queue(name, Exchange(name, "topic"), name, queue_arguments={"x-queue-type": os.environ["QUEUE_TYPE"]})
+    ],
     task_default_queue=name,
     task_default_exchange=name,
     task_default_exchange_type="topic",

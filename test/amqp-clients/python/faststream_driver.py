@@ -1,4 +1,5 @@
 """A driver of application.ts."""
+
 import asyncio
 import itertools
 import sys
@@ -42,7 +43,9 @@ def subscribe():
     async def announce(text: str):
         print("saw fanout", text)
 
-    @broker.subscriber(RabbitQueue("risky", arguments={"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"}))
+    @broker.subscriber(
+        RabbitQueue("risky", arguments={"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"})
+    )
     async def risky(_: str):
         raise ValueError("the handler fails")
 

@@ -1,4 +1,7 @@
 """A driver of application.ts: two instances of one nameko service, and one of another."""
+
+# The patch must precede the other imports.
+# ruff: noqa: E402
 import eventlet
 
 eventlet.monkey_patch()

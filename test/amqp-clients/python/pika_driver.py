@@ -1,4 +1,5 @@
 """A driver of survive.ts."""
+
 import itertools
 import sys
 import time

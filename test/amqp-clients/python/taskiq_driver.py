@@ -1,8 +1,13 @@
-"""A driver of application.ts. The worker runs in this process, because the children of `taskiq worker` outlive a kill."""
+"""A driver of application.ts.
+
+The worker runs in this process, because the children of `taskiq worker` outlive a kill.
+"""
+
 import asyncio
 import itertools
 import sys
 import time
+from typing import Annotated
 
 from taskiq import Context, SimpleRetryMiddleware, TaskiqDepends, TaskiqEvents
 from taskiq.api import run_receiver_task
@@ -29,7 +34,7 @@ async def late(sent):
 
 
 @broker.task("flaky", retry_on_error=True)
-async def flaky(context: Context = TaskiqDepends()):
+async def flaky(context: Annotated[Context, TaskiqDepends()]):
     retries = int(context.message.labels.get("_retries", 0))
     if retries < 2:
         raise ValueError("the first attempts fail")

@@ -1,4 +1,8 @@
-"""The commands of pipeline.ts for confluent-kafka. Any error that the library does not call retriable or abortable ends the program."""
+"""The commands of pipeline.ts for confluent-kafka.
+
+Any error that the library does not call retriable or abortable ends the program.
+"""
+
 import itertools
 import json
 import os
@@ -10,7 +14,12 @@ import traceback
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer
 
 # `Consumer.committed` passes these errors on without calling them retriable.
-COORDINATOR_CHANGES = (KafkaError.NOT_COORDINATOR, KafkaError.COORDINATOR_NOT_AVAILABLE, KafkaError.COORDINATOR_LOAD_IN_PROGRESS, KafkaError._TRANSPORT)
+COORDINATOR_CHANGES = (
+    KafkaError.NOT_COORDINATOR,
+    KafkaError.COORDINATOR_NOT_AVAILABLE,
+    KafkaError.COORDINATOR_LOAD_IN_PROGRESS,
+    KafkaError._TRANSPORT,
+)
 command, task = sys.argv[1], json.loads(sys.argv[2])
 common = {"bootstrap.servers": task["brokers"], "reconnect.backoff.max.ms": 500, **task.get("settings", {})}
 stopping = threading.Event()
@@ -34,7 +43,13 @@ def produce():
     while not stopping.wait(0.02):
         producer = next(producers)
         for number in itertools.islice(numbers, 30):
-            producer.produce(task["topic"], str(number), task["key"], number % 3, on_delivery=lambda *result: say_record("acked", *result))
+            producer.produce(
+                task["topic"],
+                str(number),
+                task["key"],
+                number % 3,
+                on_delivery=lambda *result: say_record("acked", *result),
+            )
         producer.flush()
 
 
@@ -84,7 +99,11 @@ def copy():
             producer.begin_transaction()
             for message in messages:
                 producer.produce(task["output"], message.value(), message.key(), message.partition())
-            retry(producer.send_offsets_to_transaction, consumer.position(consumer.assignment()), consumer.consumer_group_metadata())
+            retry(
+                producer.send_offsets_to_transaction,
+                consumer.position(consumer.assignment()),
+                consumer.consumer_group_metadata(),
+            )
             producer.flush()
             if next(attempts) % 3 != 0:
                 retry(producer.commit_transaction)

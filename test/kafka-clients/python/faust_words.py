@@ -1,4 +1,5 @@
 """Counts the words of the topic Input in a table, and writes each new count to Output."""
+
 import os
 
 import faust

@@ -1,4 +1,8 @@
-"""Creates the topics of sentry-kafka-schemas on brokers with two partitions by default, and fails if one differs from its definition."""
+"""Creates the topics of sentry-kafka-schemas, and fails if one differs from its definition.
+
+The brokers must have two partitions by default.
+"""
+
 import sys
 import time
 
@@ -15,22 +19,39 @@ configs = {name: topic["topic_creation_config"] for name, topic in topics.items(
 assert len(topics) == 76, len(topics)
 
 admin = AdminClient(brokers)
-wanted = [NewTopic(name, topic["enforced_partition_count"] or -1, config=configs[name]) for name, topic in topics.items()]
+wanted = [
+    NewTopic(name, topic["enforced_partition_count"] or -1, config=configs[name]) for name, topic in topics.items()
+]
 for created in admin.create_topics(wanted).values():
     created.result()
 
 for resource, described in admin.describe_configs([ConfigResource("topic", name) for name in topics]).items():
-    own = {name: entry.value for name, entry in described.result().items() if ConfigSource(entry.source) == ConfigSource.DYNAMIC_TOPIC_CONFIG}
+    own = {
+        name: entry.value
+        for name, entry in described.result().items()
+        if ConfigSource(entry.source) == ConfigSource.DYNAMIC_TOPIC_CONFIG
+    }
     assert own == configs[resource.name], (resource.name, own)
 
 [broker] = admin.describe_configs([ConfigResource("broker", "1")]).values()
-for name, value in {"num.partitions": "2", "log.retention.hours": "168", "listener.security.protocol.map": "CLIENT:PLAINTEXT"}.items():
+for name, value in {
+    "num.partitions": "2",
+    "log.retention.hours": "168",
+    "listener.security.protocol.map": "CLIENT:PLAINTEXT",
+}.items():
     assert broker.result()[name].value == value, broker.result()[name]
 
 acknowledged = {}
 producer = Producer({**brokers, "enable.idempotence": True, "compression.type": "lz4"})
 for name in [*topics, "automatic"]:
-    producer.produce(name, "x" * 1000, "key", 0, timestamp=CREATED_MS, on_delivery=lambda error, sent: acknowledged.update({sent.topic(): error or sent.timestamp()}))
+    producer.produce(
+        name,
+        "x" * 1000,
+        "key",
+        0,
+        timestamp=CREATED_MS,
+        on_delivery=lambda error, sent: acknowledged.update({sent.topic(): error or sent.timestamp()}),
+    )
 assert producer.flush(WAIT_SECONDS) == 0
 for name in acknowledged:
     partitions = admin.list_topics(name, WAIT_SECONDS).topics[name].partitions

@@ -1,4 +1,5 @@
 """paho-mqtt as a client of ../ledger.ts."""
+
 import sys
 
 from paho.mqtt import client as paho

@@ -23,7 +23,10 @@ output = threading.Lock()
 
 
 class RouteError(logging.Handler):
-    """The client starts even if QueryRoute fails, and only logs why. Clients start one after the other, so the last reason is the right one."""
+    """The client starts even if QueryRoute fails, and only logs why.
+
+    Clients start one after the other, so the last reason is the right one.
+    """
 
     last = ""
 
@@ -74,15 +77,21 @@ class Callbacks(rocketmq.MessageListener, rocketmq.TransactionChecker):
         return rocketmq.ConsumeResult[self.ask(message)]
 
     def check(self, message):
-        return rocketmq.TransactionResolution.Value(self.ask(message).replace("UNKNOWN", "TRANSACTION_RESOLUTION_UNSPECIFIED"))
+        return rocketmq.TransactionResolution.Value(
+            self.ask(message).replace("UNKNOWN", "TRANSACTION_RESOLUTION_UNSPECIFIED")
+        )
 
 
 def create(call):
     key = call.get("key", {})
-    configuration = rocketmq.ClientConfiguration(call["address"], rocketmq.Credentials(key.get("id"), key.get("secret")))
+    configuration = rocketmq.ClientConfiguration(
+        call["address"], rocketmq.Credentials(key.get("id"), key.get("secret"))
+    )
     if call["op"] == "producer":
         return rocketmq.Producer(configuration, (call["topic"],), Callbacks(call))
-    subscriptions = {call["topic"]: rocketmq.FilterExpression(call["filter"], FilterType.SQL if call.get("sql") else FilterType.TAG)}
+    subscriptions = {
+        call["topic"]: rocketmq.FilterExpression(call["filter"], FilterType.SQL if call.get("sql") else FilterType.TAG)
+    }
     if call["op"] == "simple":
         return rocketmq.SimpleConsumer(configuration, call["group"], subscriptions, call["seconds"])
     return rocketmq.PushConsumer(configuration, call["group"], Callbacks(call), subscriptions)
@@ -142,6 +151,7 @@ def perform(call):
             client.shutdown()
         case other:
             raise ValueError(other)
+    return None
 
 
 def serve(call):

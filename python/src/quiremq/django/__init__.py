@@ -3,10 +3,8 @@
 The setting QUIRE is a dict of the arguments of `quiremq.App`, in lower or upper case.
 """
 
-from __future__ import annotations
-
 from contextlib import AsyncExitStack
-from typing import TYPE_CHECKING, Any
+from typing import Any, Unpack
 
 from asgiref.sync import ThreadSensitiveContext, sync_to_async
 from django import db
@@ -18,10 +16,6 @@ from .._background import run
 from .._blocking import Topic
 from .._encode import encode
 from .._options import SendOptions
-from .._records import V
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 __all__ = ["app", "connections", "send_on_commit"]
 
@@ -49,7 +43,7 @@ def connections(_: object) -> _Connections:
     return _Connections()
 
 
-def send_on_commit(
+def send_on_commit[V](
     target: Queue[V, Any] | Topic[V], value: V, *, using: str | None = None, **options: Unpack[SendOptions]
 ) -> None:
     """Sends the value when the current transaction commits, or at once if there is none. A rollback sends nothing.

@@ -1,3 +1,5 @@
+from typing import override
+
 from django.apps import AppConfig
 from django.utils.module_loading import autodiscover_modules
 
@@ -6,5 +8,6 @@ class QuireConfig(AppConfig):
     name = "quiremq.django"
     label = "quiremq"
 
+    @override
     def ready(self) -> None:
         autodiscover_modules("jobs")
