@@ -3,7 +3,7 @@ import { sourceOf } from "./installations.ts";
 import { stageTest } from "./stage.ts";
 
 stageTest(
-  "all 76 topic definitions of Sentry are accepted, read back unchanged, and give records the timestamps that they ask for",
+  "all 77 topic definitions of Sentry are accepted, read back unchanged, and give records the timestamps that they ask for",
   async (stage) => {
     await stage
       .start("sentry", ["python3", sourceOf("python/sentry_topics.py"), stage.brokers], {

@@ -41,8 +41,8 @@ function kafkaJars(version: string): Installation {
 export const CLIENTS = {
   "java-3.9": kafkaJars("3.9.1"),
   "java-4.4": kafkaJars("4.4.0"),
-  python: pythonPackages("confluent-kafka==2.16.2"),
-  sentry: pythonPackages("sentry-kafka-schemas==3.0.2", "confluent-kafka==2.16.2"),
+  python: pythonPackages("confluent-kafka==2.17.0"),
+  sentry: pythonPackages("sentry-kafka-schemas==3.0.4", "confluent-kafka==2.17.0"),
   kcat: {
     folder: "",
     install: async () => {},

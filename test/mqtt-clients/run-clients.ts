@@ -11,9 +11,9 @@ import { runSuites } from "../support/outside-clients/run-suites.ts";
 import { MOSQUITTO, withMosquitto } from "./mosquitto.ts";
 import { sourceOf } from "./source-of.ts";
 
-const HOME_ASSISTANT = "2026.12.4";
+const HOME_ASSISTANT = "2027.1.1";
 
-/** Home Assistant needs the newest Python, and would install the libraries of its integrations when it starts. */
+/** Home Assistant has no build for Python 3.15 yet. It would install the libraries of its integrations at its start. */
 const homeAssistant = installation({
   name: "homeassistant",
   version: HOME_ASSISTANT,
@@ -34,7 +34,7 @@ const homeAssistant = installation({
     ],
     [
       ...[`${folder}/python/bin/python`, "-m", "pip", "install", "-q", "--no-compile"],
-      ...[`homeassistant==${HOME_ASSISTANT}`, "paho-mqtt==2.1.0", "aiohasupervisor==0.11.0"],
+      ...[`homeassistant==${HOME_ASSISTANT}`, "paho-mqtt==2.1.0", "aiohasupervisor==0.12.0"],
     ],
     // This compiles only the needed modules, of many thousands.
     [`${folder}/python/bin/python`, "-Ic", "import homeassistant.bootstrap, homeassistant.components.mqtt.config_flow"],
@@ -43,7 +43,7 @@ const homeAssistant = installation({
 
 await runSuites("MQTT", import.meta.url, {
   mqttjs: [ownDependency("mqtt"), "mqttjs"],
-  paho: [pythonPackages("paho-mqtt==2.2.0"), "paho"],
+  paho: [pythonPackages("paho-mqtt==2.2.1"), "paho"],
   mosquitto: [MOSQUITTO, "mosquitto"],
   hivemq: [
     mavenJars(sourceOf("java/pom.xml"), "hivemq-mqtt-client", "1.4.2", sourceOf("java/HiveDriver.java")),

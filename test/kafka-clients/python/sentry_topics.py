@@ -16,7 +16,7 @@ started_ms = int(time.time() * 1000)
 brokers = {"bootstrap.servers": sys.argv[1]}
 topics = {name: sentry_kafka_schemas.get_topic(name) for name in sentry_kafka_schemas.list_topics()}
 configs = {name: topic["topic_creation_config"] for name, topic in topics.items()}
-assert len(topics) == 76, len(topics)
+assert len(topics) == 77, len(topics)
 
 admin = AdminClient(brokers)
 wanted = [

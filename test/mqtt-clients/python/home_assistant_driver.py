@@ -33,6 +33,7 @@ async def start(folder, port):
     hass.bus.async_listen("state_changed", print_change)
     await hass.async_start()
     dialog = await hass.config_entries.flow.async_init("mqtt", context={"source": "user"})
+    await hass.config_entries.flow.async_configure(dialog["flow_id"], {"next_step_id": "broker"})
     answers = {"broker": "127.0.0.1", "port": port, "other_settings": {"set_client_cert": False, "set_ca_cert": "off"}}
     result = await hass.config_entries.flow.async_configure(dialog["flow_id"], answers)
     assert result["type"] == "create_entry", result
