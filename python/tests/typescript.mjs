@@ -1,6 +1,6 @@
 // The TypeScript side of test_typescript.py: node typescript.mjs BROKER TOPIC JSON_TEXTS
 import { connect } from "../../dist/package/client.js";
-import { GrpcStatus, REASONS } from "../../dist/src/base/errors.js";
+import { GrpcStatus, REASONS } from "../../src/base/errors.ts";
 
 const [broker, name, texts] = process.argv.slice(2);
 const quire = await connect(broker);
