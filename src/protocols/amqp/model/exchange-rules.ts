@@ -1,7 +1,3 @@
-/** Checks the declarations of exchanges and their bindings. */
-
-import { features } from "../../../base/feature-level.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import { describeObject, preconditionFailed } from "./amqp-refusals.ts";
 import { checkWeight, hashedBytesOf } from "./consistent-hash.ts";
 import { checkSameArguments, checkSameProperty, shownField, typeNameOf } from "./equivalence.ts";
@@ -37,11 +33,6 @@ export function routingTypeOf(spec: ExchangeSpec): RoutingType {
 
 /** Whether the exchange routes by a consistent hash. @throws like `routingTypeOf` */
 export const isHashing = (spec: ExchangeSpec): boolean => routingTypeOf(spec) === "x-consistent-hash";
-
-/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
-export function checkExchangeLevel(spec: ExchangeSpec, featureLevel: number): void {
-  if (isHashing(spec)) requireFeature(featureLevel, features.hashExchanges);
-}
 
 /** Checks the declaration of an exchange that does not exist yet. @throws QuireError PRECONDITION_FAILED */
 export function checkExchangeSpec(spec: ExchangeSpec): void {

@@ -1,5 +1,3 @@
-/** Checks the declarations of queues, and derives their rules. Stored and temporary queues share these functions. */
-import { features, supports } from "../../../base/feature-level.ts";
 import { amqpLimits } from "./amqp-limits.ts";
 import { describeObject, preconditionFailed, queueLocked } from "./amqp-refusals.ts";
 import { checkSameArguments, checkSameProperty, shownField } from "./equivalence.ts";
@@ -39,8 +37,7 @@ export const belongsToClient = ({
   exclusive || autoDelete || name === "" || name.startsWith(SERVER_NAME_PREFIX);
 
 /** Whether a new queue lives in the memory of one broker. */
-export const isTemporary = (spec: AmqpQueueSpec, featureLevel: number): boolean =>
-  belongsToClient(spec) && (spec.exclusive || !spec.durable || !supports(featureLevel, features.amqpDurability));
+export const isTemporary = (spec: AmqpQueueSpec): boolean => belongsToClient(spec) && (spec.exclusive || !spec.durable);
 
 /**
  * Adds the default type of a virtual host to a declaration without a type. A queue that cannot have that type stays

@@ -17,7 +17,7 @@ export type ExchangeType = (typeof EXCHANGE_TYPES)[number];
 
 export const QUEUE_TYPES: readonly QueueType[] = ["classic", "quorum", "stream"];
 
-/** From feature level 10 on. In a declaration, an absent field stays, and an empty text or -1 removes it. */
+/** In a declaration, an absent field stays, and an empty text or -1 removes it. */
 export interface VhostDetails {
   readonly description?: string | undefined;
   /** Separated by commas. */
@@ -31,7 +31,7 @@ export interface VhostSpec extends VhostDetails {
   readonly name: string;
   /**
    * The type of later queues whose declarations name none. A declaration of the virtual host without it changes
-   * nothing. From feature level 10 on.
+   * nothing.
    */
   readonly defaultQueueType?: QueueType | undefined;
 }

@@ -19,7 +19,6 @@ import {
 } from "../../../api/validate.ts";
 import { sumOf } from "../../../base/algorithms/sum-of.ts";
 import type { CallContext } from "../../../base/call-context.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { limits } from "../../../base/limits.ts";
 import { filterInTurns } from "../../../base/scheduler/long-lists.ts";
 import type { Lane } from "../../../base/scheduler/scheduler.ts";
@@ -129,10 +128,7 @@ const ENTRIES: Readonly<
     );
     const queueRow = (queue: AmqpQueue): Row => {
       const { spec, kind, rules } = queue;
-      const ttls =
-        kind === "stored" && supports(edge.view, features.amqpRules)
-          ? ttlPeriodsOf(rules, edge.time.now().latestMs)
-          : [];
+      const ttls = kind === "stored" ? ttlPeriodsOf(rules, edge.time.now().latestMs) : [];
       const row = rowOf({ kind: "queue", spec }, () => queueMessage(describe(queue), !withoutStatus, ttls));
       const ttlBytes = sumOf(ttls, ({ endOffsets = [] }) => NUMBER_BYTES * (3 + endOffsets.length));
       return { ...row, bytes: () => row.bytes() + ttlBytes };

@@ -14,8 +14,8 @@ export interface ConsumingStatus {
 export interface PublishingStatus {
   readonly confirms: boolean;
   readonly isTransactional: boolean;
-  /** The published messages without an answer. Absent before release 0.5.0. */
-  readonly unconfirmed?: number;
+  /** The published messages without an answer. */
+  readonly unconfirmed: number;
   /** Noted only with the setting `amqp.rabbitmqMetrics`. */
   readonly hasPublished?: boolean;
 }

@@ -14,8 +14,7 @@ export interface ListedConsumer {
   readonly nodeId: number;
   /** The client's `host:port`. */
   readonly address: string;
-  /** Absent before release 0.5.0. */
-  readonly connectionId?: string;
+  readonly connectionId: string;
   readonly channel: number;
   readonly user: string;
 }

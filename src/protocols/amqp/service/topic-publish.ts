@@ -1,7 +1,6 @@
 /** Writes messages to the topic of a stored queue or a stream. */
 
 import { QuireError, toQuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { KIB, queueLimits } from "../../../base/limits.ts";
 import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.ts";
 import { compactionOf } from "../../../base/topics/cleanup.ts";
@@ -149,13 +148,13 @@ function jobOf(routing: AmqpRouting, queue: StoredQueueInfo, { message, delayMs 
 }
 
 function priorityOptions(
-  { view, dataPlane, amqpConfig }: AmqpRouting,
+  { dataPlane, amqpConfig }: AmqpRouting,
   { rules, topic }: StoredQueueInfo,
   priority: number,
 ): Pick<JobOptions, "priority" | "demotion"> {
   // A topic with MQTT subscribers refuses priorities, and the declaration of a quorum queue has not asked for them.
   const wouldRefuse = rules.type === "quorum" && dataPlane.parts.subscribers?.guards(topic) === true;
-  return amqpConfig.exactPriorities && supports(view, features.finePriorities) && !wouldRefuse
+  return amqpConfig.exactPriorities && !wouldRefuse
     ? exactLevelOf(priority, rules)
     : { priority: levelOf(priority, rules.priorityMax) };
 }

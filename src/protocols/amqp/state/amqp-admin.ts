@@ -1,6 +1,4 @@
-import { features } from "../../../base/feature-level.ts";
 import type { Clock, Random } from "../../../base/ports.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import { majority } from "../../../base/topics/quorum-settings.ts";
 import {
   candidatesFor,
@@ -30,7 +28,6 @@ export function amqpAdmin(options: Options): AmqpAdmin {
   return {
     changeAmqp: (command) =>
       operationsAdmin.changeSection(AmqpObjects, (topicDefaults) => {
-        requireFeature(view, features.amqp);
         // A pattern that does not compile would stop every broker that applies the command.
         if (command.kind === "set-policy") checkPolicyPattern(command.policy);
         if (command.kind !== "declare-amqp-queue") return command;

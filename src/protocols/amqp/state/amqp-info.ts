@@ -94,7 +94,7 @@ export interface ExistingTopic extends Abandoning {
   /** The name of a queue group that is to serve the queue. Without it, a group is created. */
   readonly group?: string | undefined;
   readonly ownsTopic: boolean;
-  /** The TTLs with which the messages of `group` have arrived. Ignored below feature level 10. */
+  /** The TTLs with which the messages of `group` have arrived. A log below feature level 10 ignores them. */
   readonly ttls?: readonly FormerTtl[];
 }
 
@@ -103,7 +103,7 @@ export interface DeclareAmqpQueue {
   readonly queue: Packed<AmqpQueueSpec>;
   /** For a new topic, whether the caller may use a topic with the queue's name. */
   readonly topic: { readonly mayNameTopic: boolean } | ExistingTopic;
-  /** The broker that should lead a new topic. From feature level 10 on. The log has only the placement. */
+  /** The broker that should lead a new topic. The log has only the placement. */
   readonly leader?: NodeId | undefined;
 }
 
@@ -112,20 +112,19 @@ export type AuthoredObject = (AmqpName & { readonly id: number }) | Packed<Bindi
 
 /** Each command is idempotent. A deletion with an id leaves a newer object of the same name alone. */
 export type AmqpCommand =
-  /** `defaultQueueType` also changes a virtual host that exists. It needs feature level 10. */
+  /** `defaultQueueType` also changes a virtual host that exists. */
   | { readonly kind: "create-vhost"; readonly vhost: string; readonly defaultQueueType?: QueueType }
-  /** From feature level 10 on. */
   | { readonly kind: "change-vhost"; readonly vhost: string; readonly details: VhostDetails }
-  /** A virtual host with more than `queuesMax` queues loses only that many, and stays. From feature level 10 on. */
+  /** A virtual host with more than `queuesMax` queues loses only that many, and stays. */
   | { readonly kind: "delete-vhost"; readonly vhost: string; readonly queuesMax?: number }
   | { readonly kind: "declare-exchange"; readonly exchange: Packed<ExchangeSpec> }
   | ({ readonly kind: "delete-exchange"; readonly id: number; readonly ifUnused: boolean } & AmqpName)
   | DeclareAmqpQueue
-  /** `wasEmpty`: the queue was closed with `if-empty`. From feature level 10 on. */
+  /** `wasEmpty`: the queue was closed with `if-empty`. */
   | ({ readonly kind: "delete-amqp-queue"; readonly id: number; readonly wasEmpty?: true } & AmqpName)
   | { readonly kind: "bind"; readonly binding: Packed<BindingSpec> }
   | { readonly kind: "unbind"; readonly binding: Packed<BindingSpec> }
-  /** Notes a further declaration of a route. From feature level 10 on. */
+  /** Notes a further declaration of a route. */
   | { readonly kind: "join-authors"; readonly object: AuthoredObject; readonly authors: Authors }
   | { readonly kind: "set-policy"; readonly policy: PolicySpec }
   | ({ readonly kind: "delete-policy" } & AmqpName);
@@ -138,10 +137,7 @@ export interface AmqpOutcome {
 
 /** Only the controller accepts these requests. `ClusterAdmin` names the errors of other brokers. */
 export interface AmqpAdmin {
-  /**
-   * @throws QuireError VHOST_NOT_FOUND, EXCHANGE_NOT_FOUND, QUEUE_NOT_FOUND, PRECONDITION_FAILED,
-   *   FEATURE_LEVEL_UNSUPPORTED
-   */
+  /** @throws QuireError VHOST_NOT_FOUND, EXCHANGE_NOT_FOUND, QUEUE_NOT_FOUND, PRECONDITION_FAILED */
   changeAmqp(command: AmqpCommand): Promise<AmqpOutcome>;
   /** Returns a version that has every acknowledged change. */
   newestAmqpVersion(): Promise<number>;

@@ -52,7 +52,7 @@ interface SavedAmqp {
     readonly version: number;
     readonly nextId: number;
     readonly vhosts: readonly string[];
-    /** These two are by virtual host. From feature level 10 on. */
+    /** These two are by virtual host. Snapshots below feature level 10 lack them. */
     readonly defaultQueueTypes?: readonly (readonly [string, QueueType])[];
     readonly details?: readonly (readonly [string, VhostDetails])[];
     readonly exchanges: readonly Packed<ExchangeInfo>[];
@@ -223,7 +223,7 @@ export class AmqpObjects implements ProtocolSection {
     return this.#takeChanges();
   }
 
-  /** Leaves the field out until the first change, so that snapshots stay the same below feature level 9. */
+  /** Leaves the field out until the first change. */
   *authors(): Iterable<Author> {
     for (const { exchanges, queues, bindings, policies } of this.vhosts.values())
       for (const objects of [exchanges.values(), queues.values(), bindings.all, policies.all])
@@ -426,10 +426,8 @@ export class AmqpObjects implements ProtocolSection {
     { vhost, name, pattern, applyTo, priority, definition, authors }: PolicySpec,
     context: ApplyContext,
   ): MetadataChange[] {
-    const policy = revised(
-      { vhost, name, pattern, applyTo, priority, definition, ...authorsIn({ authors }) },
-      context.sections.featureLevel.level,
-    );
+    const given = { vhost, name, pattern, applyTo, priority, definition, ...authorsIn({ authors }) };
+    const policy = supports(context.sections.featureLevel.level, features.amqpRules) ? revised(given) : given;
     const known = this.#store.vhost(vhost).policies.get(name);
     if (JSON.stringify(known) === JSON.stringify(policy)) return [];
     this.#store.checkRoom("policies", policy, known);

@@ -1,4 +1,3 @@
-import { features, supports } from "../../../base/feature-level.ts";
 import { describeObject, preconditionFailed } from "../model/amqp-refusals.ts";
 import { type PolicyTarget, targetsOf } from "../model/policy-definition.ts";
 import type { PolicySpec, RevisedPolicy } from "../model/topology.ts";
@@ -14,9 +13,11 @@ export function checkPolicyPattern(policy: PolicySpec): void {
   throw preconditionFailed(`the pattern of ${describeObject("policy", policy)} ${problem}${remedy}`, policy);
 }
 
-/** Returns a policy as it is stored at a feature level. */
-export const revised = <Policy extends PolicySpec>(policy: Policy, featureLevel: number): Policy & RevisedPolicy =>
-  !supports(featureLevel, features.amqpRules) ? policy : { ...policy, followsRabbitMq: true };
+/** Returns a policy as `set-policy` stores it. */
+export const revised = <Policy extends PolicySpec>(policy: Policy): Policy & RevisedPolicy => ({
+  ...policy,
+  followsRabbitMq: true,
+});
 
 interface Entry {
   readonly policy: PolicySpec;

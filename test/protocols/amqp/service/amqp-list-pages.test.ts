@@ -48,6 +48,7 @@ function brokerWith(length: number) {
   const edge = {
     scheduler: { of: () => immediateLane },
     clock: { after: () => ({ cancel() {} }), monotonicMs: () => 0 },
+    time: { now: () => ({ latestMs: 0 }) },
     statistics: { cluster: async () => ({ snapshot: { queues: progress, topics: new Map() } }) },
     amqp: { topology },
     view: { ready: true, section: () => ({ vhosts: { get: () => stored } }) },

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import { MIB, queueLimits } from "../../../../src/base/limits.ts";
 import { finish } from "../../../../src/base/scheduler/sliced.ts";
 import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.ts";
@@ -171,7 +171,7 @@ test("groups and the retention of streams follow the policies", () => {
 });
 
 test("ignored keys select the policy, and a policy overrides a stream's retention, but not when a log of level 9 is replayed", () => {
-  const seen = [features.amqp.level, NEWEST_FEATURE_LEVEL].map((level) => {
+  const seen = [9, NEWEST_FEATURE_LEVEL].map((level) => {
     const { state, declare } = metadata(level);
     state.apply({ kind: "set-policy", policy: policySpec("mirrored", "q", { "ha-mode": "all" }, { priority: 1 }) });
     state.apply({ kind: "set-policy", policy: policySpec("large", "", { "max-length-bytes": 9 }) });
@@ -312,7 +312,7 @@ test("a policy gives each of many queues the rules that the queue would get alon
     { kind: "set-policy", policy: policySpec("of-b", "^b", { "max-length": 1 }) },
     { kind: "delete-policy", ...at("all") },
   ] as const;
-  for (const level of [features.amqp.level, NEWEST_FEATURE_LEVEL]) {
+  for (const level of [9, NEWEST_FEATURE_LEVEL]) {
     const historyOf = (declared: readonly AmqpQueueSpec[]) => {
       const { state, declare, queue } = metadata(level);
       for (const each of declared) declare(each);

@@ -1,7 +1,3 @@
-/** Lists the channels of all brokers for RabbitMQ's tools. */
-
-import { features } from "../../../../base/feature-level.ts";
-import { requireFeature } from "../../../../base/refusals.ts";
 import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists.ts";
 import { shown } from "../../../../base/shown.ts";
 import { onVhost } from "../../model/amqp-permissions.ts";
@@ -20,10 +16,7 @@ export const channelRoutes: Routes = {
   },
   async "GET channels/:name"(request) {
     const { name } = request.at;
-    // Release 0.4.0 names a channel by its client's address.
-    const hasName: Selection = (each) =>
-      channelDetails(each, request).name === name || `${each.address} (${each.channel})` === name;
-    const [channel] = await visibleChannels(request, hasName);
+    const [channel] = await visibleChannels(request, (each) => channelDetails(each, request).name === name);
     if (channel === undefined) throw notFound(`no channel ${shown(name)}`);
     return withColumns(channelJson(channel, request), request.query);
   },
@@ -39,9 +32,7 @@ const listChannels = async (request: ApiRequest, matches: Selection): Promise<An
 
 async function visibleChannels(request: ApiRequest, matches: Selection): Promise<ListedChannel[]> {
   const { routing, vhost, call } = request;
-  const { featureLevel } = routing.view;
   await call.require([DESCRIBE_CLUSTER]);
-  requireFeature(featureLevel, features.listedChannels);
   const all = await routing.amqp.temporary.listChannels(vhost, call);
   return await filterInTurns(
     laneOf(request),
@@ -73,7 +64,7 @@ function channelJson(channel: ListedChannel, request: ApiRequest) {
     prefetch_count: channel.prefetch,
     global_prefetch_count: channel.sharedPrefetch,
     messages_unacknowledged: channel.unacknowledged,
-    messages_unconfirmed: channel.unconfirmed ?? 0,
+    messages_unconfirmed: channel.unconfirmed,
     connection_details: { name: connection, peer_host, peer_port },
   };
 }

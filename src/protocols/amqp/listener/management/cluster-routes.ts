@@ -1,7 +1,6 @@
 /** The overview and health checks. */
 
 import { portOf, splitAddress } from "../../../../base/address.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { shown } from "../../../../base/shown.ts";
 import { nodeName } from "../../model/node-name.ts";
 import { listObjects } from "../../service/definitions/list-objects.ts";
@@ -75,7 +74,7 @@ async function overview(request: ApiRequest): Promise<Answer> {
   const sums = new QueueSums();
   const [connections, channels] = await Promise.all([
     seesCluster ? connectionsPage(request, {}, undefined, 1) : undefined,
-    seesCluster && supports(routing.view, features.amqpLimits) ? routing.amqp.limits.channels() : undefined,
+    seesCluster ? routing.amqp.limits.channels() : undefined,
     visitQueues(request, (queue) => sums.add(queue)),
   ]);
   const exchanges = (await listObjects(routing, "exchange", undefined, call)).length;

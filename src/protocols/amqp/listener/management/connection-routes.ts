@@ -10,9 +10,7 @@ import type {
 import { connectionNotFound, isConnectionId } from "../../../../base/connections/connection-id.ts";
 import { type ConnectionPlace, placeOf } from "../../../../base/connections/connection-query.ts";
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import type { NodeId } from "../../../../base/ids.ts";
-import { requireFeature } from "../../../../base/refusals.ts";
 import { filterInTurns, mapInTurns } from "../../../../base/scheduler/long-lists.ts";
 import { audited } from "../../../../server/routing/audited.ts";
 import { closeConnection, listConnections } from "../../../../server/routing/connections.ts";
@@ -33,7 +31,6 @@ export const connectionRoutes: Routes = {
   "GET connections": async (request) => listedByName(await described(request, await amqpConnections(request)), request),
   async "GET vhosts/:vhost/connections"(request) {
     const all = await amqpConnections(request);
-    requireFeature(request.routing.view.featureLevel, features.listedConnections);
     const inVhost = (await described(request, all, true)).filter(({ vhost }) => vhost === request.vhost);
     return await listedByName(inVhost, request);
   },
@@ -119,8 +116,7 @@ async function described(request: ApiRequest, connections: readonly ConnectionDe
       });
     }
   };
-  if (supports(routing.view, features.listedConnections))
-    await Promise.all([...groupBy(connections, ({ nodeId }) => nodeId as NodeId)].map(describeAt));
+  await Promise.all([...groupBy(connections, ({ nodeId }) => nodeId as NodeId)].map(describeAt));
   return await mapInTurns(lane, connections, (each) => connectionJson(each, details.get(each.id)));
 }
 
@@ -185,7 +181,7 @@ export function channelDetails(
   {
     nodeId,
     address,
-    connectionId = address,
+    connectionId,
     channel,
     user,
   }: Pick<ListedConsumer, "nodeId" | "address" | "connectionId" | "channel" | "user">,

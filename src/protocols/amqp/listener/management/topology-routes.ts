@@ -4,7 +4,6 @@
  */
 
 import { createHash } from "node:crypto";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { filterInTurns, mapInTurns, sortInTurns } from "../../../../base/scheduler/long-lists.ts";
 import { DEFAULT_EXCHANGE_NAME, onExchange } from "../../model/amqp-permissions.ts";
 import { describeObject, exchangeNotFound } from "../../model/amqp-refusals.ts";
@@ -44,10 +43,8 @@ export const topologyRoutes: Routes = {
   async "PUT vhosts/:name"({ routing, at: { name }, body, call }) {
     const existed = routing.amqp.topology.hasVhost(name);
     const entry = entryOf("vhosts", { ...body, name });
-    // A field that the request lacks stays. Below their level, the texts are ignored, as in release 0.3.0.
-    const texts = Object.entries(textsOf(entry)).filter(
-      ([field]) => field in body && supports(routing.view, features.amqpLimits),
-    );
+    // A field that the request lacks stays.
+    const texts = Object.entries(textsOf(entry)).filter(([field]) => field in body);
     const spec = { name, defaultQueueType: defaultQueueTypeOf(entry), ...Object.fromEntries(texts) };
     await declareObject(routing, { kind: "vhost", spec }, call);
     warnOfIgnoredFields(routing.amqp.ignored, spec, body);

@@ -6,7 +6,6 @@
 import type { Permission } from "../../../../base/access/access.ts";
 import { isRuleName } from "../../../../base/access/rule-names.ts";
 import { groupBy } from "../../../../base/algorithms/group-by.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { accessLimits } from "../../../../base/limits.ts";
 import { shown } from "../../../../base/shown.ts";
 import { neverHadPassword } from "../../../../core/cluster/access-info.ts";
@@ -51,9 +50,7 @@ function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
     "it has no password, because only hashes with SHA-256 and SHA-512 carry over, not MD5: use quire user update";
   const tags = user.tags.filter((tag) => TAGS.includes(tag));
   const notes = { ...tagsNote(tags), ...(hash && { [IMPORTED_PASSWORD_KEY]: "true" }) };
-  const fields = known
-    ? { ifPasswordIdMin: known.passwordIdMin }
-    : { must: "be-new" as const, ...(supports(routing.view, features.userNotes) && { notes }) };
+  const fields = known ? { ifPasswordIdMin: known.passwordIdMin } : { must: "be-new" as const, notes };
   const verifierOf = (of: SaltedHash): Promise<string> =>
     keyDerivations.run(sourceOf(call.caller.address), () => importedVerifier(of));
   return {
@@ -94,8 +91,6 @@ function decideTag(
     return skipped(
       "the tag applies to the virtual hosts in which the user has permissions, and the definitions have none",
     );
-  if (tag === "impersonator" && !supports(importing.routing.view, features.impersonate))
-    return skipped(`it needs feature level ${features.impersonate.level}`);
   return grant(importing, user, grants, lost);
 }
 
@@ -120,7 +115,6 @@ function decideTopicPermission(importing: Importing, given: TopicPermission): De
   const topic = enforceable(given);
   const isSame = ({ write, read }: TopicPermission): boolean => write === topic.write && read === topic.read;
   // The step of the user's permission adds the denials.
-  if (!supports(routing.view, features.userNotes)) return skipped(KEYS_NARROWED);
   const reason = isSame(given) ? "" : KEYS_NARROWED;
   const noted = routing.view.access.user(topic.user) && accessOf(routing, topic.user).notedTopics(topic.vhost);
   const present = noted?.find(({ exchange }) => exchange === topic.exchange);
@@ -173,7 +167,7 @@ function decidePermission(
         `the expressions exclude ${[...new Set(spared.map(({ name }) => name))].join(", ")}, which the user may use already`,
     ),
   );
-  if (decision.create === undefined || !supports(importing.routing.view, features.userNotes)) return decision;
+  if (decision.create === undefined) return decision;
   return {
     ...decision,
     create: () =>

@@ -89,14 +89,14 @@ const exchangeSpecOf = ({
 });
 
 async function declareQueue(
-  { amqp: { topology }, view }: AmqpRouting,
+  { amqp: { topology } }: AmqpRouting,
   given: AmqpQueueSpec,
   by: TopologyCall,
   attach: ExistingTopic | undefined,
 ): Promise<void> {
   const { vhost, name, durable, exclusive, autoDelete } = given;
   const spec = { vhost, name, durable, exclusive, autoDelete, arguments: given.arguments };
-  if (isTemporary(spec, view.featureLevel))
+  if (isTemporary(spec))
     throw preconditionFailed("only an AMQP client can declare a temporary queue, such as an exclusive one", spec);
   const { queue } = await (attach === undefined
     ? topology.declareQueue(spec, by)

@@ -105,8 +105,8 @@ const endsWithVhost = ({ resource, operation }: AccessRule): boolean =>
 
 /**
  * Deletes a virtual host with the permissions that an import or the management API has set in it, as RabbitMQ does.
- * The rules of other users stay, as in release 0.3.0. The permissions end first, so that a repetition finishes a
- * deletion that has failed; only those of the caller end last, because it may need them.
+ * The rules of other users stay. The permissions end first, so that a repetition finishes a deletion that has failed;
+ * only those of the caller end last, because it may need them.
  */
 export async function deleteVhostWithPermissions({ routing, call }: Changing, vhost: string): Promise<void> {
   const { topology } = routing.amqp;

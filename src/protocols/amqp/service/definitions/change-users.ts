@@ -8,9 +8,7 @@ import { isStoredName, STORED_NAMES } from "../../../../base/access/access-names
 import { isRuleName } from "../../../../base/access/rule-names.ts";
 import type { CallContext } from "../../../../base/call-context.ts";
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { accessLimits } from "../../../../base/limits.ts";
-import { requireFeature } from "../../../../base/refusals.ts";
 import { shown } from "../../../../base/shown.ts";
 import type { AccessCommand, SetUser } from "../../../../core/cluster/access-info.ts";
 import { changeAccess, newestAccess } from "../../../../server/routing/access.ts";
@@ -137,9 +135,7 @@ async function passwordOf(
 
 export function checkChangeable(routing: AmqpRouting, name: string): void {
   const problem = userNameProblem(routing, name);
-  const { featureLevel } = routing.view;
   if (problem !== undefined) throw invalid(problem);
-  requireFeature(featureLevel, features.userNotes, "setting users and permissions in the management API needs");
 }
 
 export interface Replacement {
@@ -186,9 +182,7 @@ async function replaceSome(
   if (add.length + left.length === 0 && access.hasNotes(notes)) return true;
   const isLast = left.length <= max;
   const rules = { add: isLast ? add : [], remove: left.slice(0, max) };
-  const of = supports(changing.routing.view, features.userNotes) && {
-    of: { user: access.name, digest: access.digest(), ...(isLast && { notes }) },
-  };
-  await changeAudited(changing, { kind: "change-rules", ...rules, ...of }, { user: access.name, ...rules });
+  const of = { user: access.name, digest: access.digest(), ...(isLast && { notes }) };
+  await changeAudited(changing, { kind: "change-rules", ...rules, of }, { user: access.name, ...rules });
   return isLast;
 }

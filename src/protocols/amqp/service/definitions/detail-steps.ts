@@ -1,5 +1,3 @@
-/** Imports the limits of users and virtual hosts, and the descriptions and tags of virtual hosts. */
-import { features, supports } from "../../../../base/feature-level.ts";
 import { shown } from "../../../../base/shown.ts";
 import { onVhost } from "../../model/amqp-permissions.ts";
 import { textsOf } from "../../model/definitions-file.ts";
@@ -35,7 +33,7 @@ export function detailSteps(importing: Importing): Step[] {
       const limits = Object.fromEntries(Object.entries(given).filter(([, limit]) => limit >= 0));
       const decide = (): Decision =>
         withoutUser(importing, name) ??
-        decideAddition(importing, { present: limitsOfUser(routing.view.access.user(name)), wanted: limits }, () =>
+        decideAddition({ present: limitsOfUser(routing.view.access.user(name)), wanted: limits }, () =>
           setUserLimits(importing, name, limits),
         );
       return Object.keys(limits).length === 0 ? [] : [{ kind: "user limits", vhost: "", name, decide }];
@@ -48,7 +46,7 @@ function decideDetails(importing: Importing, vhost: string, wanted: VhostDetails
   const { topology } = routing.amqp;
   checkVhost(importing, { vhost });
   checkDetails(wanted);
-  const decision = decideAddition(importing, { present: topology.vhostDetails(vhost), wanted }, () =>
+  const decision = decideAddition({ present: topology.vhostDetails(vhost), wanted }, () =>
     topology.changeVhost(vhost, wanted, { call, connection: undefined }),
   );
   if (decision.create === undefined || (wanted.description ?? wanted.tags) === undefined) return decision;
@@ -58,12 +56,9 @@ function decideDetails(importing: Importing, vhost: string, wanted: VhostDetails
 }
 
 function decideAddition(
-  { routing }: Importing,
   { present, wanted }: Record<"present" | "wanted", object>,
   create: () => Promise<unknown>,
 ): Decision {
-  if (!supports(routing.view, features.amqpLimits))
-    return skipped(`it needs feature level ${features.amqpLimits.level}`);
   const has = new Map(Object.entries(present));
   const [other] = Object.entries(wanted).find(([field, value]) => (has.get(field) ?? value) !== value) ?? [];
   if (other !== undefined)

@@ -1,7 +1,5 @@
 import { QuireError } from "../../../../base/errors.ts";
-import { features } from "../../../../base/feature-level.ts";
 import type { ImportEntry } from "../../../../base/import-entry.ts";
-import { requireFeature } from "../../../../base/refusals.ts";
 import { runSliced } from "../../../../base/scheduler/sliced.ts";
 import { newestAccess } from "../../../../server/routing/access.ts";
 import { mapSome } from "../../../../server/routing/map-some.ts";
@@ -46,8 +44,7 @@ const STAGES = [
  * Each step decides before it acts, so a dry run is the same code without the action. It misses only refusals that
  * depend on limits of the cluster, on adopted topics, or on the permission for a dead-letter or alternate exchange.
  *
- * @throws QuireError INVALID_FIELD, PERMISSION_DENIED and FEATURE_LEVEL_UNSUPPORTED before any change; errors after
- *   which a repetition may succeed
+ * @throws QuireError INVALID_FIELD and PERMISSION_DENIED before any change; errors after which a repetition may succeed
  */
 export const importDefinitions = async (
   routing: AmqpRouting,
@@ -66,7 +63,6 @@ export async function importFile(
   // Even a dry run reveals which users and objects exist.
   await call.require([{ operation: "alter", resource: "cluster", name: "" }]);
   await newestAccess(routing);
-  requireFeature(routing.view, features.amqp);
   await routing.amqp.topology.catchUp(call);
   const entries = new Map<string, ImportEntry>();
   const importing: Importing = {

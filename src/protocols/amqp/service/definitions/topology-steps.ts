@@ -6,7 +6,6 @@
 import type { Permission } from "../../../../base/access/access.ts";
 import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { mapInTurns } from "../../../../base/scheduler/long-lists.ts";
 import { runSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.ts";
 import { shown } from "../../../../base/shown.ts";
@@ -79,20 +78,15 @@ async function decideVhost(importing: Importing, entry: FileEntry<"vhosts">): Pr
     return present === (defaultQueueTypeOf(entry) ?? present)
       ? EXISTS
       : { outcome: "conflict", reason: `its default queue type is ${present} in the cluster` };
-  const added = type !== "classic" && supports(importing.routing.view, features.amqpRules) ? type : undefined;
-  const reason = joined(
-    type !== "classic" &&
-      added === undefined &&
-      `its default queue type ${type} needs feature level ${features.amqpRules.level}; clients must set x-queue-type`,
-  );
+  const added = type === "classic" ? undefined : type;
   const exists = topology.hasVhost(name);
-  if (exists && added === undefined) return { ...EXISTS, reason };
+  if (exists && added === undefined) return EXISTS;
   checkNames({ kind: "vhost", spec: { name } });
   const needed = [onVhost("create", name), ...(exists ? [onVhost("alter", name)] : [])];
   const created = await creation(importing, needed, (by) =>
     topology.createVhost(name, by, { defaultQueueType: added }),
   );
-  return { ...created, reason: exists ? `it exists, and gets the default queue type ${type}` : reason };
+  return { ...created, reason: exists ? `it exists, and gets the default queue type ${type}` : "" };
 }
 
 export const policySteps = (importing: Importing): Step[] =>
@@ -160,8 +154,6 @@ async function decideExchange(importing: Importing, entry: FileEntry<"exchanges"
     });
   checkNames({ kind: "exchange", spec });
   checkExchangeSpec(spec);
-  if (isHashing(spec) && !supports(importing.routing.view, features.hashExchanges))
-    return skipped(`a consistent-hash exchange needs feature level ${features.hashExchanges.level}`);
   return await creation(importing, [onExchange("create", spec)], (by) => topology.declareExchange(spec, by));
 }
 
@@ -188,10 +180,7 @@ async function decideQueue(
   checkVhost(importing, entry);
   const plain = { vhost, name, durable, exclusive: false, autoDelete: entry.auto_delete, arguments: [] };
   checkNames({ kind: "queue", spec: plain });
-  if (
-    isTemporary(plain, importing.routing.view.featureLevel) ||
-    (name.startsWith(RESERVED_PREFIX) && !isMadeStoredName(name))
-  )
+  if (isTemporary(plain) || (name.startsWith(RESERVED_PREFIX) && !isMadeStoredName(name)))
     return skipped("this auto-delete or server-named queue is temporary in Quire; its client declares it again");
   if (MQTT_SESSION_QUEUE.test(name))
     return skipped(

@@ -4,7 +4,7 @@ import { type Importing, type Step, skipped } from "./import-step.ts";
 const FEDERATION = "Quire has no federation; quire mirror copies topics between clusters";
 
 const NO_LIMITS =
-  "the request names no limit; clients of release 0.3.0 send none, also for users, so repeat the import with a newer one";
+  "the request names no limit; if the definitions have limits of virtual hosts or users, upgrade the client and repeat the import";
 
 const COMPONENTS: ReadonlyMap<string, readonly [kind: string, reason: string]> = new Map([
   [

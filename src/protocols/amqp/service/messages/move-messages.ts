@@ -3,8 +3,8 @@
  * Its caller shows the progress, and stops it by sending no further request.
  *
  * A move uses `basic.get` and not a consumer. The end of a consumer deletes an auto-delete queue, and a single active
- * consumer would leave the move without messages. Each get of a stored queue costs a commit, so from feature level 10
- * on it asks for a whole lease.
+ * consumer would leave the move without messages. Each get of a stored queue costs a commit, so it asks for a
+ * whole lease.
  *
  * A moved message keeps its exchange and routing key, unlike with RabbitMQ's shovel. A dead letter that is moved back
  * and fails again thus takes the same route. The move needs write on the destination, like a binding, because the key
@@ -124,10 +124,7 @@ async function roomOf({ target, call }: Move): Promise<Room | string> {
   const count = (lengthMax ?? UNLIMITED) - ready;
   if (count <= 0) return noRoom(target, `max-length of ${lengthMax}`);
   if (lengthBytesMax !== undefined && readyBytes === undefined && overflow !== "reject-publish")
-    return (
-      `${describeObject("queue", target.spec)} has max-length-bytes, and its size is not known yet; ` +
-      "try again, and finish an upgrade of the brokers first"
-    );
+    return `${describeObject("queue", target.spec)} has max-length-bytes, and its size is not known yet; try again`;
   return { count, bytes: (lengthBytesMax ?? UNLIMITED) - (readyBytes ?? 0) };
 }
 

@@ -105,7 +105,7 @@ export function* toApply(
 ): Sliced<Permission[]> {
   checkPolicyPattern(given);
   const amqp = amqpOf(view);
-  const policy = revised(given, view.featureLevel);
+  const policy = revised(given);
   const table = new PolicyTable();
   yield* visitEach(amqp.policies(policy.vhost), (other) => other.priority >= policy.priority && table.set(other));
   const matches = table.set(policy);

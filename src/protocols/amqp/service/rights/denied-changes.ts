@@ -59,7 +59,7 @@ export function checkPolicyChange(
 ): Promise<void> {
   return requireAll(routing, call, `policy '${name}'`, function* (needed) {
     const amqp = amqpOf(routing.view);
-    const policy = given && revised(given, routing.view.featureLevel);
+    const policy = given && revised(given);
     const table = new PolicyTable();
     yield* visitEach(amqp.policies(vhost), (other) => other.name !== name && table.set(other));
     const matches = policy && table.set(policy);

@@ -1,6 +1,5 @@
 import { countdown } from "../../../../base/call-context.ts";
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { onAbort } from "../../../../base/on-abort.ts";
 import { toWork } from "../../../../server/routing/streams/work.ts";
 import type { SessionCall } from "../../../../server/security/session-call.ts";
@@ -122,7 +121,7 @@ export class StoredGetter implements Getter, WorkerUser {
     await queue.earlier("addingReady");
     while (this.#returning !== undefined) await this.#returning;
     this.#wasUsed = true;
-    this.#wanted = { countMax: supports(queue.routing.view, features.batchedGets) ? countMax : 1 };
+    this.#wanted = { countMax };
     try {
       return await this.#ask(this.#wanted);
     } finally {

@@ -2,7 +2,6 @@ import { sumOf } from "../../../../base/algorithms/sum-of.ts";
 import { assert } from "../../../../base/assert.ts";
 import { type CallContext, countdown } from "../../../../base/call-context.ts";
 import { QuireError, toRefusal } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { delay } from "../../../../base/waiting.ts";
 import type { PartitionAnswer } from "../../../../core/broker/queues/queues-port.ts";
 import { toWork } from "../../../../server/routing/streams/work.ts";
@@ -148,8 +147,7 @@ const LOOK_MS = 25;
 
 /** Implements `AmqpQueue.awaitDeadLetters`. It does not wait for the letters of later messages. */
 async function awaitDeadLetters(queue: QueueLeaders, context: CallContext): Promise<boolean> {
-  if (queue.info.rules.deadLetterExchange === undefined || !supports(queue.routing.view, features.amqpDurability))
-    return true;
+  if (queue.info.rules.deadLetterExchange === undefined) return true;
   return (await Promise.all(queue.partitions.map((partition) => awaitPartition(queue, partition, context)))).every(
     (haveLeft) => haveLeft,
   );

@@ -10,10 +10,7 @@ import type { BindingWatcher, RelayOptions, StoredTopology } from "./temporary-p
 
 /** The parts of `Routing` that temporary queues use. */
 export interface TemporaryRouting {
-  readonly view: Pick<
-    ClusterView,
-    "self" | "controller" | "featureLevel" | "featureLevelOf" | "brokers" | "broker" | "isAlive" | "leader" | "watch"
-  >;
+  readonly view: Pick<ClusterView, "self" | "controller" | "brokers" | "broker" | "isAlive" | "leader" | "watch">;
   readonly queuesAdmin: Pick<QueuesAdmin, "controllerLeadership" | "confirmController">;
   readonly clock: Clock;
   readonly scheduler: Pick<Scheduler, "of">;

@@ -94,10 +94,10 @@ export interface TemporaryQueues {
   readonly consumers: ListedConsumers;
   /** Asks each broker once. The consumers of a broker that does not answer are missing. */
   listConsumers(vhost: string | undefined, context: CallContext): Promise<ListedConsumer[]>;
-  /** The same for channels. `listChannels` needs feature level 10. */
+  /** The same for channels. */
   readonly channels: ListedChannels;
   listChannels(vhost: string | undefined, context: CallContext): Promise<ListedChannel[]>;
-  /** Describes some connections of one broker. Returns undefined if it does not answer. Needs feature level 11. */
+  /** Describes some connections of one broker. Returns undefined if it does not answer. */
   listConnections(
     nodeId: NodeId,
     ids: readonly string[],

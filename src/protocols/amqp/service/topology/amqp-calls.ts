@@ -14,7 +14,7 @@ import { LeaseHolders } from "./lease-holders.ts";
 export interface AmqpCalls {
   change(request: { readonly command: AmqpCommand }, call: CallContext): Promise<AmqpOutcome>;
   /** These two are the methods of `LeaseHolders`. */
-  version(request: { readonly holder?: NodeId }, call: CallContext): Promise<number>;
+  version(request: { readonly holder: NodeId }, call: CallContext): Promise<number>;
   leases(request: { readonly holders: readonly NodeId[] }, call: CallContext): Promise<number>;
   /** Resolves when a broker has applied this version, or has waited for `BROKER_WAIT_MS_MAX`. */
   awaitVersion: AskBroker<{ readonly version: number }, void>;

@@ -8,7 +8,7 @@ import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
 import { QuireError } from "../../../../base/errors.ts";
 import { onExchange } from "../../model/amqp-permissions.ts";
 import { amqpQueueNotFound, describeObject, exchangeNotFound, preconditionFailed } from "../../model/amqp-refusals.ts";
-import { checkBinding, checkExchangeLevel, checkExchangeSpec, checkSameExchange } from "../../model/exchange-rules.ts";
+import { checkBinding, checkExchangeSpec, checkSameExchange } from "../../model/exchange-rules.ts";
 import { fieldOf, stringOf } from "../../model/field-table.ts";
 import { pack } from "../../model/packed.ts";
 import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.ts";
@@ -50,7 +50,6 @@ export async function declareExchange(known: KnownTopology, spec: ExchangeSpec, 
   }
   checkNotReserved("exchange", spec.name);
   checkExchangeSpec(spec);
-  checkExchangeLevel(spec, known.routing.view.featureLevel);
   const alternate = stringOf(fieldOf(spec.arguments, ALTERNATE_EXCHANGE));
   if (alternate !== undefined) await by.call.require(toAlternate(spec, alternate));
   const authors = alternate === undefined ? undefined : authorsFor(known, by);

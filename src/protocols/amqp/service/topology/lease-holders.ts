@@ -5,7 +5,7 @@ import type { AmqpRouting } from "../amqp-routing.ts";
 /** The leases that the controller has granted in its term. */
 class Grants {
   /** A time after this controller's election. Its predecessors have granted their leases before. */
-  sinceMs: number;
+  readonly sinceMs: number;
   readonly grantedMs = new Map<NodeId, number>();
 
   constructor(sinceMs: number) {
@@ -24,12 +24,10 @@ export class LeaseHolders {
     this.#routing = routing;
   }
 
-  /** Returns the version that the holder must reach. Brokers of release 0.3.0 do not name themselves. */
-  grant(holder: NodeId | undefined): Promise<number> {
+  /** Returns the version that the holder must reach. */
+  grant(holder: NodeId): Promise<number> {
     const nowMs = this.#routing.clock.monotonicMs();
-    const grants = this.#grants(nowMs);
-    if (holder === undefined) grants.sinceMs = nowMs;
-    else grants.grantedMs.set(holder, nowMs);
+    this.#grants(nowMs).grantedMs.set(holder, nowMs);
     return this.#routing.amqpAdmin.newestAmqpVersion();
   }
 

@@ -1,7 +1,5 @@
 import { type CallContext, countdown, ownCall } from "../../../../base/call-context.ts";
 import { QuireError, toRefusal } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
-import type { NodeId } from "../../../../base/ids.ts";
 import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.ts";
 import { awaitView } from "../../../../server/routing/await-view.ts";
 import { amqpOf } from "../../state/local-amqp.ts";
@@ -30,7 +28,6 @@ const FAILURES_MAX = 2;
 interface Answer {
   readonly version: number;
   readonly askedMs: number;
-  readonly controller: NodeId | undefined;
 }
 
 /**
@@ -44,11 +41,6 @@ interface Answer {
 export class MetadataLease {
   readonly #routing: AmqpRouting;
   #untilMs = Number.NEGATIVE_INFINITY;
-  /**
-   * Below feature level 10, changes do not wait for a broker that is cut off, so the lease ends when this broker loses
-   * its controller.
-   */
-  #controller: NodeId | undefined;
   #renewal: Promise<void> | undefined;
   /** The renewals that have failed in a row. */
   #failures = 0;
@@ -107,15 +99,12 @@ export class MetadataLease {
 
   #use(nowMs: number): boolean {
     const isCovered = this.#covers(nowMs);
-    if (supports(this.#routing.view, features.amqp) && (!isCovered || this.#untilMs - nowMs < LEASE_MS / 2))
-      void this.#renew();
+    if (!isCovered || this.#untilMs - nowMs < LEASE_MS / 2) void this.#renew();
     return isCovered;
   }
 
   #covers(atMs: number): boolean {
-    const { view } = this.#routing;
-    if (!view.ready) return false;
-    return !supports(view, features.amqp) || (atMs < this.#untilMs && view.controller === this.#controller);
+    return this.#routing.view.ready && atMs < this.#untilMs;
   }
 
   async #await(atMs: number, { signal, remainingMs }: CallContext): Promise<void> {
@@ -154,9 +143,7 @@ export class MetadataLease {
     this.#missed = undefined;
     // Publishes do not wait for a broker that stays behind.
     if (missed === undefined) this.#failures = 0;
-    if (answer.askedMs + LEASE_MS < this.#untilMs) return;
-    this.#untilMs = answer.askedMs + LEASE_MS;
-    this.#controller = answer.controller;
+    this.#untilMs = Math.max(this.#untilMs, answer.askedMs + LEASE_MS);
   }
 
   #askInTime(): Promise<Answer | undefined> {
@@ -176,12 +163,10 @@ export class MetadataLease {
 
   async #ask(): Promise<Answer | undefined> {
     const { view, clock } = this.#routing;
-    // A controller of a lower level does not know the request.
-    if (!supports(view, features.amqp)) return undefined;
     const askedMs = clock.monotonicMs();
     const version = await this.#routing.amqp.calls
       .version({ holder: view.self }, ownCall(countdown(clock, ANSWER_MS_MAX)))
       .catch(toRefusal);
-    return typeof version === "number" ? { version, askedMs, controller: view.controller } : undefined;
+    return typeof version === "number" ? { version, askedMs } : undefined;
   }
 }

@@ -7,7 +7,6 @@ import type { Operation, Permission } from "../../../../base/access/access.ts";
 import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
 import { countdown } from "../../../../base/call-context.ts";
 import { QuireError, toRefusal } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { checkTopicName } from "../../../../base/names.ts";
 import { ABANDONED_BY_DEFAULT } from "../../../../base/queues/abandonment-rules.ts";
 import { checkNotCompanion } from "../../../../base/topics/companion-topic.ts";
@@ -39,7 +38,6 @@ import type { KnownTopology } from "./known-topology.ts";
 import {
   begin,
   change,
-  checkAmqpEnabled,
   checkNotReserved,
   checkOwner,
   checkShortText,
@@ -73,8 +71,7 @@ export async function declareQueue(
   const authors = fieldOf(given.arguments, "x-dead-letter-exchange") && authorsFor(known, by);
   const spec = { ...given, durable: given.durable && !given.exclusive, authors };
   checkShortText("the name of the queue", spec.name);
-  const { view } = known.routing;
-  const isStored = !isTemporary(spec, view.featureLevel);
+  const isStored = !isTemporary(spec);
   // An import or a restore brings back a server-named queue.
   if (!(isStored && by.connection === undefined && isMadeStoredName(spec.name))) checkNotReserved("queue", spec.name);
   if (spec.exclusive && by.connection === undefined)
@@ -85,13 +82,12 @@ export async function declareQueue(
     // Nothing in the metadata can conflict with a name that this broker makes, so a temporary queue needs no
     // controller.
     await by.call.require([onServerNamedQueues("create", spec.vhost)]);
-    checkAmqpEnabled(known);
     return await create(known, spec, by, undefined);
   }
   return await retrying(known.routing, by.call, isRace, async () => {
     await begin(known, [onQueue("create", spec)], by);
     const queue = await lookUpQueue(known, spec, by.call);
-    const defaultType = amqpOf(view).defaultQueueType(spec.vhost);
+    const defaultType = amqpOf(known.routing.view).defaultQueueType(spec.vhost);
     // A restored queue, or one that exists, may be older than the default.
     const takesDefault = queue === undefined ? existing === undefined : queue.rules.type === defaultType;
     const typed = takesDefault ? withDefaultType(spec, defaultType) : spec;
@@ -120,12 +116,12 @@ async function create(
       name === "" ? onServerNamedQueues("read", vhost) : onQueue("read", spec),
       onExchange("write", { vhost, name: deadLetterExchange }),
     ]);
-    // Each move is checked too, but only from feature level 10 on.
+    // Each move is checked too, but only this check can refuse the declaration.
     const target = deadLetterExchange === "" ? known.queue({ vhost, name: deadLetterRoutingKey }) : undefined;
     if (target !== undefined) await by.call.require(toReach(target));
   }
   await known.routing.amqp.limits.checkNewQueue(spec);
-  if (isTemporary(spec, known.routing.view.featureLevel)) {
+  if (isTemporary(spec)) {
     const queue = await known.temporary.declare(spec, by);
     if (queue === undefined)
       throw new QuireError(
@@ -146,9 +142,8 @@ async function createStored(
   existing: ExistingTopic | undefined,
 ): Promise<DeclaredQueue> {
   const topic = await topicFor(spec, by, existing);
-  const { self, featureLevel } = known.routing.view;
-  const isLocal =
-    by.connection !== undefined && supports(featureLevel, features.localLeaders) && isClientLocal(spec.arguments);
+  const { self } = known.routing.view;
+  const isLocal = by.connection !== undefined && isClientLocal(spec.arguments);
   const command = { kind: "declare-amqp-queue", queue: pack(spec), topic, ...(isLocal && { leader: self }) } as const;
   const { isChanged } = await change(known, command, by);
   if (!isChanged) await joinQueueAuthors(known, spec, by);
@@ -277,7 +272,7 @@ async function decideDeletion(
   by: TopologyCall,
 ): Promise<PartitionAnswer<"close">> {
   const { ifUnused, ifEmpty } = options;
-  if ((ifUnused || ifEmpty) && queue instanceof StoredQueue && supports(known.routing.view, features.closedQueues)) {
+  if ((ifUnused || ifEmpty) && queue instanceof StoredQueue) {
     return await queue.close(options, by.call).catch((thrown: unknown) => {
       if (known.storedQueue(queue.spec) === queue) throw thrown;
       return { ifEmpty, ready: 0 };

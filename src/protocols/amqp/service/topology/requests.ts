@@ -3,8 +3,6 @@
 import { implied, type Permission } from "../../../../base/access/access.ts";
 import type { CallContext } from "../../../../base/call-context.ts";
 import { QuireError, toQuireError } from "../../../../base/errors.ts";
-import { features } from "../../../../base/feature-level.ts";
-import { requireFeature } from "../../../../base/refusals.ts";
 import { amqpLimits } from "../../model/amqp-limits.ts";
 import { preconditionFailed, queueLocked, vhostNotFound } from "../../model/amqp-refusals.ts";
 import { byteLengthOf } from "../../model/short-text.ts";
@@ -27,11 +25,6 @@ export async function begin(
 ): Promise<void> {
   await call.require(needed);
   await known.catchUp(call);
-  checkAmqpEnabled(known);
-}
-
-export function checkAmqpEnabled({ routing: { view } }: KnownTopology): void {
-  requireFeature(view, features.amqp);
 }
 
 export function checkVhost(known: KnownTopology, { vhost }: Pick<AmqpName, "vhost">): void {

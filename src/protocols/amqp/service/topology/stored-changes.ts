@@ -1,10 +1,9 @@
 import { type CallContext, countdown, ownCall } from "../../../../base/call-context.ts";
 import { QuireError, toRefusal } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import type { NodeId } from "../../../../base/ids.ts";
 import { retryDelayMs } from "../../../../base/retry.ts";
 import { delay } from "../../../../base/waiting.ts";
-import { awaitBrokers, BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.ts";
+import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.ts";
 import { awaitView } from "../../../../server/routing/await-view.ts";
 import type { AmqpCommand, AmqpOutcome } from "../../state/amqp-info.ts";
 import { amqpOf } from "../../state/local-amqp.ts";
@@ -82,10 +81,10 @@ export class StoredChanges {
 
   /** A broker that this one cannot reach may still route messages under its lease. */
   async #outlastLeases(amqpVersion: number): Promise<void> {
-    const { view, clock } = this.#routing;
+    const { clock } = this.#routing;
     const leftMs = countdown(clock, BROKER_WAIT_MS_MAX);
     const holders = await this.#unanswered(amqpVersion);
-    if (holders.length === 0 || leftMs() === 0 || !supports(view, features.leaseHolders)) return;
+    if (holders.length === 0 || leftMs() === 0) return;
     const leasedMs = await this.#routing.amqp.calls.leases({ holders }, ownCall(leftMs)).catch(toRefusal);
     const waitMs = typeof leasedMs === "number" ? Math.min(leasedMs, leftMs()) : leftMs();
     if (waitMs > 0) await delay(clock, Math.ceil(waitMs));
@@ -97,10 +96,6 @@ export class StoredChanges {
    */
   async #unanswered(version: number): Promise<NodeId[]> {
     const { view, clock, amqp } = this.#routing;
-    if (!supports(view, features.lineCalls)) {
-      const unhurried = ownCall(() => Number.POSITIVE_INFINITY);
-      return await awaitBrokers(this.#routing, { amqpVersion: version }, unhurried);
-    }
     const call = ownCall(countdown(clock, BROKER_WAIT_MS_MAX));
     const others = view.brokers().flatMap(({ nodeId }) => (nodeId === view.self ? [] : nodeId));
     const outcomes = await Promise.allSettled(others.map((id) => amqp.calls.awaitVersion(id, { version }, call)));

@@ -1,7 +1,3 @@
-/** The requests about virtual hosts and their policies. */
-
-import { features, supports } from "../../../../base/feature-level.ts";
-import { requireFeature } from "../../../../base/refusals.ts";
 import { shown } from "../../../../base/shown.ts";
 import { onCluster } from "../../../../server/routing/needs.ts";
 import { amqpLimits } from "../../model/amqp-limits.ts";
@@ -60,8 +56,6 @@ async function detailsCommand(
   checkDetails(given);
   const details = changedDetails(known.vhostDetails(vhost), given);
   if (Object.keys(details).length === 0) return undefined;
-  const { featureLevel } = known.routing.view;
-  requireFeature(featureLevel, features.amqpLimits);
   if ((details.maxConnections ?? details.maxQueues) !== undefined) await call.require([onCluster("alter")]);
   if ((details.description ?? details.tags) !== undefined && known.hasVhost(vhost))
     await call.require([onVhost("alter", vhost)]);
@@ -74,7 +68,6 @@ async function createWithType(
   defaultQueueType: QueueType | undefined,
   by: TopologyCall,
 ): Promise<void> {
-  const { featureLevel } = known.routing.view;
   if (
     defaultQueueType === undefined ||
     defaultQueueType === (amqpOf(known.routing.view).defaultQueueType(vhost) ?? "classic")
@@ -86,7 +79,6 @@ async function createWithType(
     throw preconditionFailed(
       `the default queue type is ${shown(defaultQueueType)}; use one of ${QUEUE_TYPES.join(", ")}`,
     );
-  requireFeature(featureLevel, features.amqpRules, "a default queue type needs");
   if (known.hasVhost(vhost)) await by.call.require([onVhost("alter", vhost)]);
   await change(known, { kind: "create-vhost", vhost, defaultQueueType }, by);
 }
@@ -97,9 +89,8 @@ export async function deleteVhost(known: KnownTopology, vhost: string, by: Topol
   await checkVhostDeletion(known.routing, vhost, by.call);
   const { view } = known.routing;
   const queuesMax = amqpLimits.deletedQueuesPerCommand;
-  if (supports(view, features.amqpRules))
-    for (let left = amqpOf(view).queues(vhost).length; left > queuesMax; left -= queuesMax)
-      await change(known, { kind: "delete-vhost", vhost, queuesMax }, by);
+  for (let left = amqpOf(view).queues(vhost).length; left > queuesMax; left -= queuesMax)
+    await change(known, { kind: "delete-vhost", vhost, queuesMax }, by);
   await change(known, { kind: "delete-vhost", vhost }, by);
 }
 

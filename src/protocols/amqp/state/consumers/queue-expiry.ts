@@ -1,5 +1,4 @@
 import { toQuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import type { Timer } from "../../../../base/ports.ts";
 import { Backoff } from "../../../../base/retry.ts";
 import { DELAY_MS_MAX, delay } from "../../../../base/waiting.ts";
@@ -169,7 +168,7 @@ export class QueueExpiry {
     if (!isStillDue()) return;
     this.isDeleting = true;
     // The next leader must know the decision, because the deletion may reach the controller after a failover.
-    if (supports(services.view, features.closedQueues)) await closer.close({ ifEmpty: false, ready: 0 });
+    await closer.close({ ifEmpty: false, ready: 0 });
     await services.queueCluster().served?.expireQueue(group.info);
   }
 }

@@ -30,7 +30,7 @@ import { amqpLimits } from "../../model/amqp-limits.ts";
 import { onExchange, onVhost } from "../../model/amqp-permissions.ts";
 import { lastingObjects } from "../../model/definitions-json.ts";
 import { type AmqpQueuePlace, bindingName, isBuiltIn } from "../../model/descriptions.ts";
-import { checkBinding, checkExchangeLevel, checkExchangeSpec } from "../../model/exchange-rules.ts";
+import { checkBinding, checkExchangeSpec } from "../../model/exchange-rules.ts";
 import type { FieldTable } from "../../model/field-table.ts";
 import { checkPolicyDefinition } from "../../model/policy-definition.ts";
 import { adoptedTopicOf, belongsToClient, checkQueueSpec, queueRulesOf } from "../../model/queue-rules.ts";
@@ -181,9 +181,7 @@ export const policies: Section<Policy> = {
   rank: ({ priority = 0 }) => -priority,
   async set({ wanted, found }, cluster) {
     const policy = policySpec({ ...found, ...wanted });
-    const losses = await policyLosses(cluster, policy.vhost, (draft) =>
-      draft.set(revised(policy, cluster.featureLevel)),
-    );
+    const losses = await policyLosses(cluster, policy.vhost, (draft) => draft.set(revised(policy)));
     return {
       needs: [onVhost("alter", policy.vhost)],
       losses,
@@ -234,7 +232,6 @@ export const exchanges: Section<Exchange> = {
   uses: hostOf,
   set(comparison, { quire, featureLevel }) {
     refuseChange(comparison);
-    checkExchangeLevel(exchangeSpec(comparison.wanted), featureLevel);
     return {
       needs: [onExchange("create", at(comparison.wanted))],
       run: () => quire.amqp().declare("exchange", comparison.wanted),

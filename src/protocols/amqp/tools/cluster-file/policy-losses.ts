@@ -17,8 +17,7 @@ async function draftOf(cluster: Cluster, vhost: string): Promise<PolicyTable> {
   const objects = await cluster.once(amqpObjects);
   const tables = cluster.once(drafts);
   const draft = tables.get(vhost) ?? new PolicyTable();
-  if (!tables.has(vhost))
-    for (const policy of objects.policy) if (policy.vhost === vhost) draft.set(revised(policy, cluster.featureLevel));
+  if (!tables.has(vhost)) for (const policy of objects.policy) if (policy.vhost === vhost) draft.set(revised(policy));
   tables.set(vhost, draft);
   return draft;
 }

@@ -200,7 +200,7 @@ export class ListenerScene {
       declaring: { handle },
       consuming,
       publishing: {
-        status: { confirms: false, isTransactional: false },
+        status: { confirms: false, isTransactional: false, unconfirmed: 0 },
         handle,
         publish,
         settled: () => this.written,

@@ -33,8 +33,7 @@ test("a connection of another broker has its virtual host and tuning, and its ch
   assert.deepEqual(await json(`GET connections/username/guest?name=${name}&columns=vhost`), [{ vhost }]);
   const [{ channel_details: channel }] = await json(`GET consumers/${vhost}`);
   assert.deepEqual([channel.connection_name, channel.name], [name, `${name} (1)`]);
-  for (const owner of [name, `127.0.0.1:${channel.peer_port}`])
-    assert.equal((await json(`GET channels/${owner}%20(1)`)).connection_details.name, name);
+  assert.equal((await json(`GET channels/${name}%20(1)`)).connection_details.name, name);
   assert.equal((await api("GET connections/missing")).status, 404);
 });
 

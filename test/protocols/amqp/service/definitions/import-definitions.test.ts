@@ -325,7 +325,7 @@ test("a virtual host is imported with more queues than its limit, also in severa
   assert.deepEqual([queues, maxQueues, entries.filter(({ outcome }) => outcome === "failed")], [3, 1, []]);
 });
 
-test("limits without their value, as a client of release 0.3.0 sends them, are reported", async () => {
+test("limits without their value are reported", async () => {
   const entries = await importing({ parameters: [{ vhost: "/", component: "vhost-limits", name: "limits" }] });
   assert.deepEqual(lines(entries), ["skipped vhost limits /"]);
 });

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type CallContext, ownCall } from "../../../../../src/base/call-context.ts";
 import { QuireError } from "../../../../../src/base/errors.ts";
-import { features } from "../../../../../src/base/feature-level.ts";
 import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.ts";
 import { MetadataLease } from "../../../../../src/protocols/amqp/service/topology/metadata-lease.ts";
 import { FakeClock, settle } from "../../../../support/fake-clock.ts";
@@ -15,7 +14,7 @@ test("a broker that stays 1.5 s behind a stream of changes answers a declaration
     return () => watchers.delete(changed);
   };
   const amqp = { version: 0 };
-  const view = { ready: true, self: 2, controller: 1, featureLevel: features.amqp.level, section: () => amqp, watch };
+  const view = { ready: true, self: 2, controller: 1, section: () => amqp, watch };
   const calls = { version: async () => amqp.version + 15 };
   const lease = new MetadataLease({ clock, view, amqp: { calls } } as unknown as AmqpRouting);
   let versionSeen: number | undefined;
@@ -37,7 +36,6 @@ test("a controller that takes 1.5 s for every answer delays a declaration, and d
     ready: true,
     self: 2,
     controller: 1,
-    featureLevel: features.amqp.level,
     section: () => ({ version: 3 }),
     watch: () => () => {},
   };

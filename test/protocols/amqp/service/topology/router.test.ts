@@ -3,11 +3,7 @@ import { test } from "node:test";
 import { SetsByKey } from "../../../../../src/base/algorithms/sets-by-key.ts";
 import { finish } from "../../../../../src/base/scheduler/sliced.ts";
 import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.ts";
-import {
-  checkBinding,
-  checkExchangeLevel,
-  checkExchangeSpec,
-} from "../../../../../src/protocols/amqp/model/exchange-rules.ts";
+import { checkBinding, checkExchangeSpec } from "../../../../../src/protocols/amqp/model/exchange-rules.ts";
 import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.ts";
 import type {
   AmqpName,
@@ -265,11 +261,9 @@ test("a header or a property replaces the routing key, and messages without it s
   }
 });
 
-test("a consistent-hash exchange needs feature level 10, one known source of its hash, and weights", () => {
+test("a consistent-hash exchange needs one known source of its hash, and weights", () => {
   const refused = { reason: "PRECONDITION_FAILED" };
   for (const spec of [hashing(), exchangeSpec("h", "x-delayed-message", { "x-delayed-type": "x-consistent-hash" })]) {
-    assert.throws(() => checkExchangeLevel(spec, 9), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
-    checkExchangeLevel(spec, 10);
     for (const key of ["", "0", "-1", "1.5", "1e3", "#"])
       assert.throws(() => checkBinding(spec, toQueue("h", "q", key)), refused);
   }

@@ -1,5 +1,4 @@
 import { QuireError } from "../../../../../base/errors.ts";
-import { features, supports } from "../../../../../base/feature-level.ts";
 import type { NodeId } from "../../../../../base/ids.ts";
 import { temporaryLimits } from "../../../model/amqp-limits.ts";
 import type { TemporaryRouting } from "../temporary-parts.ts";
@@ -36,10 +35,7 @@ export class Dialer {
     if (this.link !== undefined) return this.link;
     const { view, clock, relay } = this.#routing;
     const { nodeId, lane } = this.#to;
-    const broker =
-      supports(view.featureLevelOf(nodeId) ?? 0, features.amqp) && view.isAlive(nodeId)
-        ? view.broker(nodeId)
-        : undefined;
+    const broker = view.isAlive(nodeId) ? view.broker(nodeId) : undefined;
     if (relay === undefined || broker === undefined || clock.monotonicMs() < this.#nextDialMs) return undefined;
     this.#nextDialMs = clock.monotonicMs() + temporaryLimits.redialMs;
     const link: GuestLink = new Link(clock, relay.pipeTo(broker), {

@@ -82,9 +82,7 @@ export type GuestNotes = {
   count: Exchange<AtQueue, QueueCounts>;
   countAll: Exchange<{ readonly vhost: string }, readonly (readonly [id: number, counts: QueueCounts])[]>;
   consumers: Exchange<{ readonly vhost: string | undefined }, readonly ListedConsumer[]>;
-  /** From feature level 10 on. */
   channels: Exchange<{ readonly vhost: string | undefined }, readonly ListedChannel[]>;
-  /** From feature level 11 on. */
   connections: Exchange<{ readonly ids: readonly string[] }, readonly ListedConnection[]>;
   purge: Exchange<AtQueue, number>;
   touch: Exchange<AtQueue, QueueCounts>;

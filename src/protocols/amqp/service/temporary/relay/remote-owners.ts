@@ -1,6 +1,5 @@
 import type { CallContext } from "../../../../../base/call-context.ts";
 import { toRefusal } from "../../../../../base/errors.ts";
-import { features, supports } from "../../../../../base/feature-level.ts";
 import type { NodeId } from "../../../../../base/ids.ts";
 import type { AmqpName } from "../../../model/topology.ts";
 import type { QueueCounts } from "../../amqp-queue.ts";
@@ -123,8 +122,7 @@ export class RemoteOwners {
   #ownerOf(nodeId: NodeId): RemoteOwner | undefined {
     const known = this.#owners.get(nodeId);
     const { view } = this.#parts.routing;
-    if (known !== undefined || nodeId === view.self || !supports(view, features.amqp) || !view.isAlive(nodeId))
-      return known;
+    if (known !== undefined || nodeId === view.self || !view.isAlive(nodeId)) return known;
     const owner = new RemoteOwner(this.#parts, nodeId);
     this.#owners.set(nodeId, owner);
     return owner;
