@@ -41,7 +41,7 @@ async function setUp() {
     const quire = (await lags.measure()).groups[0] ?? assert.fail();
     const kafka = await ask<"lag">(
       routing,
-      { ...AT, kind: "lag", offset: 1 },
+      { ...AT, kind: "lag", group: "billing", offset: 1 },
       ownCall(() => 1_000),
     );
     return { quire, kafka };

@@ -32,7 +32,6 @@ import {
 
 export interface CommittedAt extends TopicPartition {
   readonly offset: number;
-  /** From feature level 10 on. */
   readonly metadata?: string | undefined;
 }
 
@@ -48,8 +47,8 @@ export type KafkaGroupRequest = TopicPartition &
         readonly offsets: readonly CommittedAt[];
         readonly validateOnly: boolean;
       }
-    /** The lag that a group with this offset has, and the offset at which it continues. Older brokers name no group. */
-    | { readonly kind: "lag"; readonly offset: number; readonly group?: string }
+    /** The lag that a group with this offset has, and the offset at which it continues. */
+    | { readonly kind: "lag"; readonly offset: number; readonly group: string }
   );
 
 interface Answers {
@@ -129,7 +128,7 @@ async function answer(routing: Routing, request: KafkaGroupRequest): Promise<Ans
     case "reset":
       return await resetLocally(routing, request);
     case "lag": {
-      const { topic, partition, offset, group = "" } = request;
+      const { topic, partition, offset, group } = request;
       const { term, ...lag } = await dataPlane.committedOffset({
         topic,
         partition,

@@ -1,6 +1,5 @@
 import { countdown, ownCall } from "../../../base/call-context.ts";
 import { QuireError, toRefusal } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { isTopicName } from "../../../base/names.ts";
 import { findWaits } from "../../../server/routing/find-waits.ts";
 import { listOffsets } from "../../../server/routing/list-offsets.ts";
@@ -14,9 +13,6 @@ const REQUEST_MS_MAX = 1_500;
 export function growthRequests(routing: KafkaRouting): GrowthRequests {
   const call = () => ownCall(countdown(routing.clock, REQUEST_MS_MAX));
   return {
-    get canHoldFetches() {
-      return supports(routing.view, features.heldFetches);
-    },
     findFetches: routing.fetchCalls.findFetches,
     async findWaits(children, offsetOf) {
       const waits = await findWaits(routing, children, { offsetOf }, call());
@@ -35,7 +31,7 @@ export function growthRequests(routing: KafkaRouting): GrowthRequests {
         : listed.map((each) => (each instanceof QuireError ? undefined : each.offset));
     },
     async catchUp(topic) {
-      if (!supports(routing.view, features.growth) || !isTopicName(topic)) return true;
+      if (!isTopicName(topic)) return true;
       return (await confirmTopic(routing, topic, call()).catch(toRefusal)) === undefined;
     },
   };

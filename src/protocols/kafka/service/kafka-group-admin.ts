@@ -2,9 +2,7 @@
 
 import { type CallContext, maySee } from "../../../base/call-context.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import type { Offset } from "../../../base/ids.ts";
-import { featureRefusal } from "../../../base/refusals.ts";
 import { KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.ts";
 import { visibleSummary } from "../../../server/routing/describe-group.ts";
 import type {
@@ -120,10 +118,6 @@ export async function resetKafkaOffsets(
   context: CallContext,
 ): Promise<ResetResult[]> {
   const { group, partitions, positionOf, validateOnly } = reset;
-  const { featureLevel } = routing.view;
-  if (!supports(featureLevel, features.kafka)) {
-    throw featureRefusal(features.kafka, featureLevel);
-  }
   await routing.kafkaCalls.ensureCoordinators(context);
   const queries = partitions.map((at) => ({ ...at, position: positionOf(at) }));
   const targets = await listOffsets(routing, queries, context);
@@ -148,7 +142,6 @@ export async function resetKafkaOffsets(
   );
 }
 
-/** The topic of the coordinators exists only from feature level 7 on, so no older broker gets a request. */
 async function checkAnyGroup(routing: KafkaRouting, group: string, context: CallContext): Promise<void> {
   const exists = (): boolean => routing.view.topic(KAFKA_GROUPS_TOPIC) !== undefined;
   // The first group may just have created the topic.

@@ -1,7 +1,6 @@
 /** What the coordinator of Kafka's groups tells operators, in the shapes of Quire's own groups. */
 
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { KIB, MIB } from "../../../base/limits.ts";
 import type { PartitionWait } from "../../../base/topics/partition-wait.ts";
 import type { TopicPartition } from "../../../core/cluster/view.ts";
@@ -28,7 +27,6 @@ export interface ListedGroups {
 interface CoordinatedPartition extends TopicPartition {
   readonly memberId: string | undefined;
   readonly progress: OffsetProgress | undefined;
-  /** From feature level 10 on. */
   readonly metadata?: string;
   readonly waitsFor?: PartitionWait;
 }
@@ -127,7 +125,7 @@ export function describeLocally(
 
 function metadataOf({ view, dataPlane }: Routing, groupId: string, at: TopicPartition): string {
   const id = view.partition(at)?.replicaSetId;
-  if (id === undefined || !supports(view, features.exactCopies)) return "";
+  if (id === undefined) return "";
   return kafkaGroupsOf(dataPlane).of(groupId).stored.groups.get(groupId)?.offsets.get(id)?.metadata ?? "";
 }
 

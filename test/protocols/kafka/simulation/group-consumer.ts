@@ -1,12 +1,10 @@
-import { features } from "../../../../src/base/feature-level.ts";
 import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.ts";
 import { OffsetCommitClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/offset-commit.ts";
 import { OffsetFetchClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.ts";
 import { TxnOffsetCommitClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/txn-offset-commit.ts";
 import type { Place } from "../../../simulation/checkers/ledger/sent.ts";
-import type { SocketRoleLife, Stage } from "../../../simulation/run/stage/stage.ts";
+import type { SocketRoleLife } from "../../../simulation/run/stage/stage.ts";
 import { Fetcher, type FetchOptions, type Polled } from "./fetcher.ts";
-import { historyOf } from "./kafka-history.ts";
 import { type ClassicHabits, ClassicMembership, type Membership, NewMembership, type Owner } from "./memberships.ts";
 import { firstErrorOf, SimKafka } from "./sim-kafka.ts";
 import type { Transactor } from "./transactor.ts";
@@ -93,7 +91,6 @@ export class GroupConsumer implements Owner, Disposable {
     if (polled === undefined) return undefined;
     this.#advanced.add(polled.position.partition);
     const { stage } = this.#kafka.life;
-    if (polled.position.partition > 0 && isLevelRising(stage)) historyOf(stage).mayHaveMissedHold = true;
     return polled;
   }
 
@@ -184,10 +181,4 @@ export class GroupConsumer implements Owner, Disposable {
     });
     await Promise.all(resolving ?? []);
   }
-}
-
-/** Whether a coordinator may rely on held fetches, although a broker has not learned of their feature level yet. */
-function isLevelRising({ brokers }: Stage): boolean {
-  const levels = brokers.flatMap(({ routing }) => (routing?.view.ready ? routing.view.featureLevel : []));
-  return Math.min(...levels) < features.heldFetches.level && Math.max(...levels) >= features.heldFetches.level;
 }

@@ -37,8 +37,6 @@ export function historyOf(stage: object): KafkaHistory {
 }
 
 export class KafkaHistory {
-  /** Whether a broker may have served the child of a growth early, because it did not know the feature level yet. */
-  mayHaveMissedHold = false;
   /** The values of transactions whose producers have not asked for a commit. */
   readonly undecided = new Set<string>();
   /** The records of each transaction whose producer has asked for a commit. */

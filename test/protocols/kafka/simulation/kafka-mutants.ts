@@ -7,15 +7,16 @@ const WAITS_TEST = "test/protocols/kafka/state/groups/child-waits.test.ts";
 
 const FETCH_WAITS_TEST = "test/protocols/kafka/state/groups/fetch-waits.test.ts";
 const grown = (...features: string[]): string[] => ["producer", "growth", ...features];
-const HOLDS_NO_FETCHES = [
-  "protocols/kafka/service/growth-requests.ts",
-  "supports(routing.view, features.heldFetches)",
-  "false",
-] as const;
 
 export const kafkaMutants: readonly Mutant[] = [
-  inMix(grown("kafka group at latest"), growth("a new Kafka group finds the end of a child late", HOLDS_NO_FETCHES)),
-  inMix(grown("kafka console consumer"), growth("a Kafka group without commits waits for one", HOLDS_NO_FETCHES)),
+  inMix(
+    grown("kafka console consumer"),
+    growth("a Kafka group without commits waits for one", [
+      WAITS,
+      "(ancestor) ?? Number.POSITIVE_INFINITY",
+      "(ancestor)",
+    ]),
+  ),
   inMix(
     grown("kafka console consumer", "kafka group without commits"),
     growth("a Kafka group without commits fetches a child at once", [

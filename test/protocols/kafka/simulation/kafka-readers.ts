@@ -1,7 +1,6 @@
 /** Programs that read with Kafka consumers. */
 
 import { groupBy } from "../../../../src/base/algorithms/group-by.ts";
-import { features, supports } from "../../../../src/base/feature-level.ts";
 import type { Stored } from "../../../simulation/checkers/ledger/key-ledger.ts";
 import type { Guarantee, Reading } from "../../../simulation/checkers/ledger/reading.ts";
 import type { Place, Sent } from "../../../simulation/checkers/ledger/sent.ts";
@@ -16,14 +15,7 @@ export const EFFECTS = "kafka-output";
 /** `--timeout-ms` of the console consumer. */
 const SILENCE_MS_MAX = 10_000;
 
-/** The order by key holds unless a group has read a child while the feature level rose. */
-const inOrder = (stage: Stage, more: Partial<Guarantee> = {}): Guarantee => ({
-  delivery: "at least once",
-  ...more,
-  get order() {
-    return historyOf(stage).mayHaveMissedHold ? "partition" : "key";
-  },
-});
+const IN_ORDER: Guarantee = { delivery: "at least once", order: "key" };
 
 export type GroupPlan = Omit<GroupOptions, "reset"> & {
   /** The name under which its records are counted. */
@@ -58,7 +50,7 @@ async function handle(life: SocketRoleLife, reading: Reading, records: readonly 
 
 /** Two members that begin at the first record. They leave now and then, and some vanish without a word. */
 export function group(stage: Stage, plan: GroupPlan): Cast {
-  const reading = stage.ledger.reading(plan.groupId, inOrder(stage));
+  const reading = stage.ledger.reading(plan.groupId, IN_ORDER);
   const begin = beginning(plan);
   const member = async (life: SocketRoleLife): Promise<void> => {
     await begin(life);
@@ -75,7 +67,7 @@ export function consoleConsumer(stage: Stage, plan: GroupPlan): Cast {
   let hasLastRun = false;
   const withoutQuire = async (life: SocketRoleLife): Promise<void> => {
     const isLast = stage.stored !== undefined;
-    const reading = stage.ledger.reading(plan.groupId, inOrder(stage));
+    const reading = stage.ledger.reading(plan.groupId, IN_ORDER);
     hasLastRun = isLast;
     using consumer = await GroupConsumer.start(life, { ...plan, groupId: life.name, reset: EARLIEST });
     let lastMs = Number.POSITIVE_INFINITY;
@@ -105,19 +97,15 @@ export function groupAtLatest(stage: Stage, plan: GroupPlan): Cast {
     const known = new Set<number>();
     // As in Kafka, a member that gets a partition again before its first commit there skips to the end once more.
     const skips: Place[] = [];
-    // Below its feature level, a new group gets a child later than its parent, and so begins later there.
-    const isEarly = stage.brokers.some(
-      ({ routing }) => routing?.view.ready && !supports(routing.view, features.heldFetches),
-    );
     const onPosition: NonNullable<GroupOptions["onPosition"]> = (place, { isReset, isForgotten }) => {
-      if (isReset && (isEarly || isForgotten || known.has(place.partition))) skips.push(place);
+      if (isReset && (isForgotten || known.has(place.partition))) skips.push(place);
       if (isReset) resets.add(place.partition);
       known.add(place.partition);
     };
-    const reading = stage.ledger.reading(
-      plan.groupId,
-      inOrder(stage, { mayMiss: (sent) => isBefore(stage, sent, skips) }),
-    );
+    const reading = stage.ledger.reading(plan.groupId, {
+      ...IN_ORDER,
+      mayMiss: (sent) => isBefore(stage, sent, skips),
+    });
     reading.beginsAtEnd();
     let begunMs = Number.POSITIVE_INFINITY;
     // The partitions begin at slightly different times, and before an open transaction.
@@ -221,10 +209,10 @@ export function processors(stage: Stage, plan: GroupPlan): Cast {
     await consumer.leave();
   };
   const auditor = async (life: SocketRoleLife): Promise<void> => {
-    const reading = stage.ledger.reading(
-      "the effects of Kafka transactions",
-      inOrder(stage, { delivery: "exactly once" }),
-    );
+    const reading = stage.ledger.reading("the effects of Kafka transactions", {
+      ...IN_ORDER,
+      delivery: "exactly once",
+    });
     using kafka = new SimKafka(life, { clientId: "auditor", metadataAgeMs: 300_000, topic: EFFECTS });
     const fetcher = new Fetcher(kafka, { readAhead: "none", isCommitted: true });
     fetcher.seek(0, 0);

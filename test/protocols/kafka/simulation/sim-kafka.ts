@@ -161,8 +161,7 @@ export class SimKafka implements Disposable {
     try {
       return await link.send(address, api, request, { maxVersion: VERSIONS_MAX[api.name] ?? api.maxVersion });
     } catch (thrown) {
-      // A broker does not offer a request below its feature level.
-      const isExpected = ["BROKER_UNREACHABLE", "DEADLINE", "CANCELLED", "UNSUPPORTED"];
+      const isExpected = ["BROKER_UNREACHABLE", "DEADLINE", "CANCELLED"];
       if (thrown instanceof QuireError && isExpected.includes(thrown.reason)) return undefined;
       throw new Error(`${api.name} failed: ${thrown}`, { cause: thrown });
     }

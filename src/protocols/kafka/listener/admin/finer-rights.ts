@@ -1,14 +1,11 @@
 /** The decisions in which Kafka's ACLs are finer than the permissions of Quire's own calls. */
 import { implied, type Operation, type Resource } from "../../../../base/access/access.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import type { KafkaCall, KafkaEdge } from "../server/api.ts";
 import { need } from "./admin-steps.ts";
 
 export type AclEdge = Pick<KafkaEdge, "routing" | "settings">;
 
-/** Below the feature level, no rule could allow DESCRIBE_CONFIGS. */
-export const hasExactAcls = ({ routing, settings }: AclEdge): boolean =>
-  settings.exactAcls?.() === true && supports(routing.view, features.kafkaAcls);
+export const hasExactAcls = ({ settings }: AclEdge): boolean => settings.exactAcls?.() === true;
 
 /** Decides by the known rules, and writes no audit line. Without exact ACLs, `describe` is enough. */
 export function seesConfigs(edge: AclEdge, { permissions }: KafkaCall, resource: Resource, name = ""): boolean {

@@ -9,7 +9,6 @@
 import { hostOf } from "../../../../base/address.ts";
 import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import type { ReplicaSetId } from "../../../../base/ids.ts";
 import { ancestorsOf } from "../../../../base/topics/growth.ts";
 import type { FetchedPartition, FetchTarget } from "../../../../core/broker/data-plane-port.ts";
@@ -97,9 +96,9 @@ export class HeldFetches {
     targets: readonly GrownTarget[],
     outcomes: readonly (FetchedPartition | QuireError)[],
   ): Promise<ReadonlySet<GrownTarget>> {
-    const { view, clock } = this.#routing;
+    const { clock } = this.#routing;
     const beginning = new Map<GrownTarget, Held>();
-    for (const [at, outcome] of !supports(view, features.heldFetches) ? [] : outcomes.entries()) {
+    for (const [at, outcome] of outcomes.entries()) {
       const target = targets[at] as GrownTarget;
       if (outcome instanceof QuireError || !beginsChild(target, outcome)) continue;
       const fresh = { target, range: outcome.range, sinceMs: clock.monotonicMs(), claimedMs: NEVER, isDue: false };

@@ -1,7 +1,6 @@
 import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import { type CallContext, countdown, maySee } from "../../../../base/call-context.ts";
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { filterInTurns } from "../../../../base/scheduler/long-lists.ts";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
 import { shownLeader } from "../../../../core/cluster/shown-leader.ts";
@@ -148,8 +147,8 @@ export class NativeGroups {
 
   /** Leaves out the groups of AMQP queues, whose names users have not chosen. */
   get #queuesByName(): ReadonlyMap<string, readonly QueueGroupInfo[]> {
-    const { view, queues } = this.#routing;
-    if (supports(view, features.queuePositions) && queues.view.version !== this.#queues.version) {
+    const { queues } = this.#routing;
+    if (queues.view.version !== this.#queues.version) {
       const shown = queues.view.groups().filter(({ amqp }) => amqp === undefined);
       this.#queues = { version: queues.view.version, byName: groupBy(shown, ({ name }) => name) };
     }

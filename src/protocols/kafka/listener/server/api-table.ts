@@ -1,5 +1,5 @@
 import { assert } from "../../../../base/assert.ts";
-import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, supports } from "../../../../base/feature-level.ts";
+import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../../base/feature-level.ts";
 import { metricsOf } from "../../../../base/metrics/metrics-of.ts";
 import type { Counter, Metrics } from "../../../../base/ports.ts";
 import type { ClusterView } from "../../../../core/cluster/view.ts";
@@ -8,7 +8,6 @@ import { kafkaMetrics } from "../../model/kafka-metrics.ts";
 import type { ApiFacts } from "../../protocol/api-codec.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { ApiVersions, type ApiVersionsResponse } from "../../protocol/generated/api-versions.ts";
-import { EndTxn } from "../../protocol/generated/end-txn.ts";
 import { SaslAuthenticate } from "../../protocol/generated/sasl-authenticate.ts";
 import { SaslHandshake } from "../../protocol/generated/sasl-handshake.ts";
 import { encodeResponse, type RequestHeader } from "../../protocol/headers.ts";
@@ -16,8 +15,6 @@ import type { ServedApi } from "./api.ts";
 
 export const PRODUCE_KEY = 0;
 export const FETCH_KEY = 1;
-/** From this version on, EndTxn gives the producer a new epoch. */
-export const END_EPOCH_FROM = 5;
 
 /** The APIs and versions that the listener serves. */
 export class ApiTable {
@@ -64,18 +61,12 @@ export class ApiTable {
     return this.#apis.get(apiKey);
   }
 
-  /** Whether ApiVersions offers the EndTxn that begins a new epoch. */
-  get hasTransactionEpochs(): boolean {
-    return supports(this.#view, features.transactionEpochs);
-  }
-
   /** Answers ApiVersions. A client with an unknown version gets version 0, from which it learns the versions to try. */
   versions(header: RequestHeader): Buffer[] {
     if (header.apiVersion >= ApiVersions.minVersion && header.apiVersion <= ApiVersions.maxVersion) {
-      const { featureLevel } = this.#view;
       return encodeResponse(ApiVersions, header, {
-        apiKeys: [...this.#facts.values()].map((facts) => advertised(atLevel(facts, featureLevel))),
-        ...featuresOf(featureLevel),
+        apiKeys: [...this.#facts.values()].map(advertised),
+        ...featuresOf(this.#view.featureLevel),
       });
     }
     return encodeResponse(
@@ -88,20 +79,11 @@ export class ApiTable {
 
 const advertised = ({ key, minVersion, maxVersion }: ApiFacts) => ({ apiKey: key, minVersion, maxVersion });
 
-/**
- * Only EndTxn depends on the feature level. A client that sees `transaction.version` at one broker stops adding its
- * partitions at all of them, so the other requests must already have their new versions on older connections.
- */
-const atLevel = (facts: ApiFacts, featureLevel: number): ApiFacts =>
-  facts === EndTxn && !supports(featureLevel, features.transactionEpochs)
-    ? { ...facts, maxVersion: END_EPOCH_FROM - 1 }
-    : facts;
-
-/** Kafka's features, and what each needs. `metadata.version` is absent, because it names a release of Kafka. */
+/** Kafka's features. `metadata.version` is absent, because it names a release of Kafka. */
 const KAFKA_FEATURES = [
-  { name: "group.version", level: 1, needs: features.kafka },
-  { name: "share.version", level: 1, needs: features.shareGroups },
-  { name: "transaction.version", level: 2, needs: features.transactionEpochs },
+  { name: "group.version", level: 1 },
+  { name: "share.version", level: 1 },
+  { name: "transaction.version", level: 2 },
 ];
 
 /**
@@ -115,9 +97,7 @@ function featuresOf(featureLevel: number): ApiVersionsResponse {
       maxVersion: NEWEST_FEATURE_LEVEL,
       level: featureLevel,
     },
-    ...KAFKA_FEATURES.flatMap(({ name, level, needs }) =>
-      supports(featureLevel, needs) ? { name, minVersion: 1, maxVersion: level, level } : [],
-    ),
+    ...KAFKA_FEATURES.map(({ name, level }) => ({ name, minVersion: 1, maxVersion: level, level })),
   ];
   return {
     supportedFeatures: features,

@@ -8,14 +8,13 @@ import { SMALL_REQUEST_BYTES } from "../../../../server/listener/listener-limits
 import type { SessionQuota } from "../../../../server/listener/session-quota.ts";
 import { Fetch } from "../../protocol/fetch.ts";
 import { ApiVersions } from "../../protocol/generated/api-versions.ts";
-import { EndTxn } from "../../protocol/generated/end-txn.ts";
 import { ShareFetch } from "../../protocol/generated/share-fetch.ts";
 import { encodeInSlices, type RequestHeader, readRequestBody, readRequestHeader } from "../../protocol/headers.ts";
 import { MalformedMessageError } from "../../protocol/malformed-message-error.ts";
 import { Produce, readProduceHead } from "../../protocol/produce.ts";
 import { KafkaReader } from "../../protocol/reader.ts";
 import type { KafkaCall, ServedApi } from "./api.ts";
-import { type ApiTable, END_EPOCH_FROM, PRODUCE_KEY } from "./api-table.ts";
+import { type ApiTable, PRODUCE_KEY } from "./api-table.ts";
 import type { Accepted, Reply, RequestHandler } from "./connection.ts";
 import { debtsOf } from "./request-usage.ts";
 import { SaslRequests } from "./sasl-requests.ts";
@@ -57,8 +56,6 @@ export class Session implements RequestHandler {
   /** Each signal has a hidden class of its own, so reading `aborted` for each request would be slow. */
   #isInterrupted = false;
   #namesSoftware = false;
-  /** Whether this connection has learned its versions below `features.transactionEpochs`. */
-  #lacksEpochs = false;
 
   constructor(apis: ApiTable, client: ClientSession, stopped: AbortSignal) {
     this.#apis = apis;
@@ -105,8 +102,6 @@ export class Session implements RequestHandler {
     const header = readRequestHeader(reader);
     const api = apis.find(header);
     if (header.apiKey === ApiVersions.key && header.apiVersion >= SOFTWARE_NAME_FROM) this.#namesSoftware = true;
-    if (header.apiKey === ApiVersions.key) this.#lacksEpochs = !apis.hasTransactionEpochs;
-    if (this.#lacksEpochs) this.#checkEpochs(header);
     if (api === undefined)
       return {
         run: async () =>
@@ -127,18 +122,6 @@ export class Session implements RequestHandler {
 
   cancel(why: QuireError): void {
     this.#client.cancel(why);
-  }
-
-  /**
-   * A client that has seen `transaction.version` on another connection relies on a new epoch, which this version would
-   * not give it. It repeats the request on a new connection.
-   */
-  #checkEpochs({ apiKey, apiVersion }: RequestHeader): void {
-    if (apiKey === EndTxn.key && apiVersion === END_EPOCH_FROM - 1 && this.#apis.hasTransactionEpochs)
-      throw new ConnectionRefusal(
-        "not_ready",
-        "the feature level has risen, so the client must learn its versions again",
-      );
   }
 
   #admit(request: Request): Accepted {

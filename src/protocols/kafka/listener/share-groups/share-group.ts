@@ -6,7 +6,7 @@ import { checkQueueGroupName } from "../../../../base/names.ts";
 import type { ShareSettings } from "../../../../base/queues/share-settings.ts";
 import type { QueueGroupInfo, QueuesView } from "../../../../core/cluster/queue-info.ts";
 import { toTouchCompanionGroup } from "../../../../server/routing/owner-permissions.ts";
-import { checkShareLevel } from "../../../../server/routing/queues/share-settings.ts";
+import { checkReady } from "../../../../server/routing/topics.ts";
 import type { Routing } from "../../../../server/routing/routing.ts";
 import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.ts";
 import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.ts";
@@ -52,7 +52,7 @@ export function workerOf(memberId: string | null, { caller: { principal } }: Kaf
   return principal === undefined ? memberId : `${memberId} (${principal})`;
 }
 
-/** @throws QuireError PERMISSION_DENIED, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
+/** @throws QuireError PERMISSION_DENIED, INVALID_NAME, NOT_READY */
 export async function checkGroup(
   routing: Routing,
   name: string,
@@ -61,7 +61,7 @@ export async function checkGroup(
 ): Promise<void> {
   await need(call, operation, "group", name);
   checkQueueGroupName(name);
-  checkShareLevel(routing);
+  checkReady(routing.view);
 }
 
 /**

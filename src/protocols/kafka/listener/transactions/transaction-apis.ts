@@ -3,10 +3,12 @@ import { AddPartitionsToTxn } from "../../protocol/generated/add-partitions-to-t
 import { EndTxn, type EndTxnRequest, type EndTxnResponse } from "../../protocol/generated/end-txn.ts";
 import { InitProducerId } from "../../protocol/generated/init-producer-id.ts";
 import { type KafkaCall, type KafkaEdge, type ServedApi, serve } from "../server/api.ts";
-import { END_EPOCH_FROM } from "../server/api-table.ts";
 import { addOffsetsToTxn, addPartitionsToTxn } from "./add-to-transaction.ts";
 import { initProducerId } from "./init-producer-id.ts";
 import { TransactionEdge } from "./transaction-edge.ts";
+
+/** From this version on, EndTxn gives the producer a new epoch. */
+const END_EPOCH_FROM = 5;
 
 export function transactionApis(kafkaEdge: KafkaEdge): ServedApi[] {
   const edge = new TransactionEdge(kafkaEdge);

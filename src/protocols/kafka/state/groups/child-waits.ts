@@ -4,21 +4,12 @@ import type { ReplicaSetId } from "../../../../base/ids.ts";
 import { ancestorsOf } from "../../../../base/topics/growth.ts";
 import type { PartitionWait } from "../../../../base/topics/partition-wait.ts";
 import type { ClusterView, TopicPartition } from "../../../../core/cluster/view.ts";
-import {
-  FetchProgress,
-  type FetchProgressOptions,
-  isActive,
-  type Reader,
-  type Readers,
-  UNKNOWN_MS_MAX,
-} from "./fetch-progress.ts";
+import { FetchProgress, type FetchProgressOptions, isActive, type Reader, type Readers } from "./fetch-progress.ts";
 import { partitionKey } from "./inspect-group.ts";
 import type { OffsetToCommit } from "./kafka-groups-port.ts";
 
 /** Asks other brokers. No method rejects, and each ends within a few seconds. */
 export interface GrowthRequests extends Pick<FetchProgressOptions, "findFetches"> {
-  /** Whether all brokers ask for `claims` before a fetch begins a child. */
-  readonly canHoldFetches: boolean;
   /** As `findWaits` of the routing. */
   findWaits(
     children: readonly TopicPartition[],
@@ -70,20 +61,14 @@ export interface ClaimingMembers extends Readers {
 
 interface Child extends TopicPartition {
   readonly id: ReplicaSetId;
-  readonly seenMs: number;
   /** Whether its first offset has yet to be committed. */
   needsStart: boolean;
-  /**
-   * Whether it is newer than the members of a group without offsets. It needs its first offset as soon as the group
-   * commits, or the feature level allows provisional offsets.
-   */
-  mayNeedStart: boolean;
   /** Whether a member has asked for its offset since it was released. */
   isStarted?: boolean;
   /** Since when its owner has been waiting for a commit. */
   stalledMs?: number | undefined;
   wait: PartitionWait | undefined;
-  releasedMs: number | undefined;
+  isReleased: boolean;
 }
 
 interface Found {
@@ -121,7 +106,7 @@ export class ChildWaits {
     const info = this.#options.view.topic(topic);
     if (info?.growths?.some(({ from, to }) => from <= partition && partition < to) !== true) return false;
     const id = info.assignments[partition]?.replicaSetId;
-    return id !== undefined && this.#children.get(id)?.releasedMs === undefined;
+    return id !== undefined && this.#children.get(id)?.isReleased !== true;
   }
 
   /** The result of the last check, corrected by the commits since then. */
@@ -163,7 +148,7 @@ export class ChildWaits {
   beforeOffsetFetch(partitions: readonly TopicPartition[]): void {
     if (this.#children.size === 0) return;
     this.#progress.rewind();
-    for (const child of this.#knownOf(partitions)) child.isStarted = child.releasedMs !== undefined;
+    for (const child of this.#knownOf(partitions)) child.isStarted = child.isReleased;
   }
 
   /** Tells whether some members may begin those of the children that they have. Never rejects. */
@@ -238,7 +223,7 @@ export class ChildWaits {
   }
 
   #check({ children, hasNew }: Found, members: WaitingMembers): Promise<void> | undefined {
-    if (children.every(({ releasedMs }) => releasedMs !== undefined)) return undefined;
+    if (children.every(({ isReleased }) => isReleased)) return undefined;
     if (!hasNew && (this.#running !== undefined || this.#options.clock.monotonicMs() < this.#nextMs)) return undefined;
     const running = (this.#running ?? Promise.resolve())
       .then(() => this.#release(children, members))
@@ -251,7 +236,7 @@ export class ChildWaits {
   }
 
   #childrenIn(topics: Iterable<string>, members: WaitingMembers, assigned: readonly TopicPartition[] = []): Found {
-    const { view, clock, offsetOf } = this.#options;
+    const { view, offsetOf } = this.#options;
     const children: Child[] = [];
     let owned: ReadonlySet<ReplicaSetId | undefined> | undefined;
     for (const topic of topics) {
@@ -268,13 +253,11 @@ export class ChildWaits {
             highestKnown ??= highestIn(topic, members.owned()) ?? highestIn(topic, assigned) ?? info.partitions;
             // The members were reading before they knew of this growth.
             const isNewer = highestKnown < from;
-            const seenMs = clock.monotonicMs();
-            const releasedMs = owned.has(id) ? seenMs : undefined;
+            const isReleased = owned.has(id);
             // The commit of an owner may be on its way, and must not be overwritten.
-            if (!hasBegun && !isNewer && releasedMs === undefined) this.#older.add(id);
-            const needsStart = hasBegun && offsetOf(id) === undefined;
-            const mayNeedStart = isNewer && !hasBegun && offsetOf(id) === undefined;
-            child = { topic, partition, id, seenMs, needsStart, mayNeedStart, wait: undefined, releasedMs };
+            if (!hasBegun && !isNewer && !isReleased) this.#older.add(id);
+            const needsStart = (hasBegun || isNewer) && offsetOf(id) === undefined;
+            child = { topic, partition, id, needsStart, wait: undefined, isReleased };
             this.#children.set(id, child);
           }
           children.push(child);
@@ -285,47 +268,36 @@ export class ChildWaits {
   }
 
   async #release(children: readonly Child[], members: WaitingMembers): Promise<void> {
-    const { clock, requests } = this.#options;
-    const held = children.filter(({ releasedMs }) => releasedMs === undefined);
-    this.#noteDueStarts(held);
+    const held = children.filter(({ isReleased }) => !isReleased);
+    for (const child of held) child.needsStart ||= !this.#hasOffset(child.id) && this.#isBeforeFence(child);
     await this.#commitStarts(held.filter(({ needsStart }) => needsStart));
-    const seenMs = held.reduce((latest, child) => Math.max(latest, child.seenMs), 0);
-    const waits = await requests.findWaits(held, (ancestor) => this.#positionIn(ancestor, seenMs));
-    // The group's first commit may have arrived meanwhile.
-    this.#noteDueStarts(held.filter(({ mayNeedStart }) => mayNeedStart));
+    const waits = await this.#options.requests.findWaits(
+      held,
+      (ancestor) => this.#offsetAt(ancestor) ?? Number.POSITIVE_INFINITY,
+    );
     for (const [at, child] of held.entries()) {
       child.wait = waits[at];
-      if (child.wait === undefined && !child.needsStart) child.releasedMs = clock.monotonicMs();
+      if (child.wait === undefined && !child.needsStart) child.isReleased = true;
     }
-    if (held.some(({ releasedMs }) => releasedMs !== undefined)) members.released?.();
-  }
-
-  #noteDueStarts(children: readonly Child[]): void {
-    const begun = this.#begunTopicsOf(children.filter(({ mayNeedStart }) => mayNeedStart));
-    for (const child of children) {
-      const isDue = child.mayNeedStart && (this.#options.requests.canHoldFetches || begun.has(child.topic));
-      if (isDue) child.mayNeedStart = false;
-      child.needsStart ||= isDue || (!this.#hasOffset(child.id) && this.#isBeforeFence(child));
-    }
+    if (held.some(({ isReleased }) => isReleased)) members.released?.();
   }
 
   #noteWait(at: TopicPartition, wait: PartitionWait | undefined, members: ClaimingMembers): void {
     const [child] = this.#knownOf([at]);
-    if (child?.releasedMs === undefined) return;
+    if (child?.isReleased !== true) return;
     const nowMs = this.#options.clock.monotonicMs();
     child.wait = wait;
     const awaitsCommit = wait !== undefined && this.#offsetAt({ ...at, partition: wait.partition }) !== undefined;
     child.stalledMs = awaitsCommit ? (child.stalledMs ?? nowMs) : undefined;
     if (nowMs - (child.stalledMs ?? nowMs) < STALLED_MS_MAX) return;
-    child.releasedMs = undefined;
+    child.isReleased = false;
     child.stalledMs = undefined;
     members.reassign?.("a new partition waits for commits before its fence");
   }
 
   /** A group that commits keeps them. If the removal fails, the children are read from their start once more. */
   #removeProvisional(children: readonly Child[]): void {
-    const { requests, isProvisional, remove } = this.#options;
-    if (!requests.canHoldFetches) return;
+    const { isProvisional, remove } = this.#options;
     const provisional = children.filter(({ id }) => isProvisional(id));
     const begun = this.#begunTopicsOf(provisional);
     const ids = provisional.filter(({ topic }) => !begun.has(topic)).map(({ id }) => id);
@@ -359,19 +331,6 @@ export class ChildWaits {
     for (const [at, child] of children.entries()) if (firsts[at] !== undefined) child.needsStart = false;
   }
 
-  /**
-   * If fetches cannot be held, a group waits for some time for its first offset. That time counts from the release of
-   * an ancestor that is a child itself.
-   */
-  #positionIn(ancestor: TopicPartition, seenMs: number): number | undefined {
-    if (this.#options.requests.canHoldFetches) return this.#offsetAt(ancestor) ?? Number.POSITIVE_INFINITY;
-    const id = this.#idOf(ancestor);
-    const asChild = id === undefined ? undefined : this.#children.get(id);
-    const sinceMs = asChild === undefined ? seenMs : Math.max(seenMs, asChild.releasedMs ?? Number.POSITIVE_INFINITY);
-    const isGivenUp = this.#options.clock.monotonicMs() - sinceMs >= UNKNOWN_MS_MAX;
-    return this.#offsetAt(ancestor) ?? (isGivenUp ? Number.POSITIVE_INFINITY : undefined);
-  }
-
   #offsetAt(at: TopicPartition): number | undefined {
     const id = this.#idOf(at);
     return id === undefined ? undefined : this.#offsetOf(id);
@@ -379,8 +338,8 @@ export class ChildWaits {
 
   /** Returns the offset that shows the group's progress. */
   #offsetOf(id: ReplicaSetId): number | undefined {
-    const { offsetOf, isProvisional, requests } = this.#options;
-    return this.#hasOffset(id) && !(requests.canHoldFetches && isProvisional(id)) ? offsetOf(id) : undefined;
+    const { offsetOf, isProvisional } = this.#options;
+    return this.#hasOffset(id) && !isProvisional(id) ? offsetOf(id) : undefined;
   }
 
   #hasOffset(id: ReplicaSetId): boolean {

@@ -66,7 +66,7 @@ export interface FetchProgressOptions {
 export const CLIENT_INTERVAL_MS = 6_000;
 /**
  * The longest wait for a partition in which a group shows neither commits nor fetches. A member also has this time for
- * its first commit, as in release 0.4.0, before its fetches release the partition of another member.
+ * its first commit, before its fetches release the partition of another member.
  */
 export const UNKNOWN_MS_MAX = 30_000;
 const CLIENT_ID_LENGTH_MAX = 255;

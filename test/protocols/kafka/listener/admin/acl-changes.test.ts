@@ -6,9 +6,8 @@ import { type AclFilter, matches } from "../../../../../src/protocols/kafka/list
 import { type Acl, aclsOf } from "../../../../../src/protocols/kafka/model/acl.ts";
 import { rulesOfAcls } from "../../../../../src/protocols/kafka/tools/mirror/kafka-acls.ts";
 
-const LEVEL_10 = { hasAllRules: false, isExact: false };
-const EXACT = { hasAllRules: true, isExact: true };
-const [ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS] = [7, 8, 10, 11];
+const EXACT = { isExact: true };
+const [ALTER, ALTER_CONFIGS] = [7, 11];
 const [MATCH, LITERAL, PREFIXED, DENY] = [2, 3, 4, 2];
 const CLUSTER = { resourceType: 4, resourceName: "kafka-cluster" };
 
@@ -37,7 +36,7 @@ const filter = (fields: Partial<AclFilter>): AclFilter => ({
   },
   ...fields,
 });
-const create = (acls: Partial<Acl>[], present: AccessRule[] = [], support = LEVEL_10) =>
+const create = (acls: Partial<Acl>[], present: AccessRule[] = [], support = EXACT) =>
   creationsOf(acls.map(acl), (principal) => present.filter((rule) => rule.principal === principal), support);
 
 test("the ACLs of a rule create that rule", () => {
@@ -55,50 +54,21 @@ test("the ACLs of a rule create that rule", () => {
 
 test("an ACL is refused if its rule would allow more, or would have no effect", () => {
   const cases: [Partial<Acl>, RegExp][] = [
-    [{ host: "192.0.2.1" }, /use the host \*/],
     [{ resourceName: "shop*" }, /resource name/],
     [{ resourceName: "", patternType: PREFIXED }, /resource name/],
     [{ resourceName: "*", patternType: PREFIXED }, /resource name/],
     [{ patternType: MATCH }, /pattern type/],
-    [{ principal: "User:CN=ann" }, /only a user's name/],
     [{ principal: "User:CN=ann,CN=bob" }, /one common name/],
     [{ principal: "User:CN=*" }, /one common name/],
     [{ principal: "User:ANONYMOUS" }, /require a login/],
     [{ host: "shop.example" }, /use an IP address/],
     [{ host: "192.0.2.0/33" }, /use an IP address/],
     [{ principal: "Group:ann" }, /principal/],
-    [{ operation: ALTER }, /ask for both/],
-    [{ operation: ALTER_CONFIGS }, /ask for both/],
-    [{ operation: DESCRIBE_CONFIGS }, /ask for both/],
     [{ operation: 1 }, /no meaning/],
     [{ permissionType: 1 }, /ALLOW or DENY/],
     [{ resourceType: 6 }, /resource type/],
-    [{ ...CLUSTER, operation: 5 }, /CREATE on the topic/],
-    [{ ...CLUSTER, operation: ALTER_CONFIGS }, /cluster upgrade/],
-    [{ ...CLUSTER, operation: 12, permissionType: DENY }, /cluster upgrade/],
   ];
   for (const [fields, text] of cases) assert.match(String(create([fields])[0]), text, JSON.stringify(fields));
-  for (const each of create([{ operation: ALTER }, { operation: ALTER_CONFIGS, principal: "User:bob" }]))
-    assert.ok(each instanceof Error);
-});
-
-test("an ACL that asks for what the user already has needs no rule", () => {
-  assert.deepEqual(create([{ ...CLUSTER, operation: 12 }]), [null]);
-  assert.deepEqual(create([{ operation: DESCRIBE_CONFIGS }], [read]), [null]);
-  assert.deepEqual(create([{ operation: DESCRIBE_CONFIGS }, { operation: DESCRIBE }]), [
-    null,
-    { ...read, operation: "describe" },
-  ]);
-  assert.ok(
-    create([{ operation: DESCRIBE_CONFIGS, permissionType: DENY }], [{ ...read, deny: true }])[0] instanceof Error,
-  );
-});
-
-test("DESCRIBE_CONFIGS is refused if the ACL that would cover it is refused", () => {
-  for (const sibling of [{ operation: ALTER }, { ...CLUSTER, operation: 5 }]) {
-    for (const each of create([{ ...sibling, operation: DESCRIBE_CONFIGS }, sibling])) assert.ok(each instanceof Error);
-  }
-  assert.equal(create([{ operation: DESCRIBE_CONFIGS }, { operation: ALTER }, { operation: ALTER_CONFIGS }])[0], null);
 });
 
 test("the filter MATCH finds the ACLs that apply to a name, and the others compare names", () => {
@@ -112,23 +82,6 @@ test("the filter MATCH finds the ACLs that apply to a name, and the others compa
     [found({ principalFilter: "User:bob" }), found({ hostFilter: "192.0.2.1" }), found({ resourceTypeFilter: 3 })],
     [[], [], []],
   );
-});
-
-test("below level 11, deleting half of a rule removes one that allows, and leaves one that denies", () => {
-  const allowed: AccessRule = { ...read, operation: "alter" };
-  const outcomes = (...operations: number[]) =>
-    [read, allowed, { ...allowed, deny: true }]
-      .flatMap(
-        (rule) =>
-          deletionOf(
-            operations.map((operation) => filter({ operation })),
-            rule,
-            LEVEL_10,
-          ) ?? [],
-      )
-      .map(({ acls, refusal }) => [acls.length, refusal === undefined]);
-  assert.deepEqual(outcomes(ALTER).map(String), ["2,true", "1,false"]);
-  assert.deepEqual(outcomes(ALTER, ALTER_CONFIGS, ALTER).map(String), ["2,true", "2,true"]);
 });
 
 test("each ACL of Kafka reads back as it was created, and alone", () => {

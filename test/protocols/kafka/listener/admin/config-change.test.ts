@@ -1,13 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NEWEST_FEATURE_LEVEL } from "../../../../../src/base/feature-level.ts";
 import { quorumProblem } from "../../../../../src/base/topics/quorum-settings.ts";
 import { checkTopicSettings, resolveTiering } from "../../../../../src/core/cluster/controller/check-topic-settings.ts";
 import {
   auditedConfigs,
   ConfigOperation,
   changeOf,
-  editsAtLevel,
   replacingEdits,
 } from "../../../../../src/protocols/kafka/listener/admin/configs/config-change.ts";
 import { topicEntries } from "../../../../../src/protocols/kafka/listener/admin/configs/config-entries.ts";
@@ -189,7 +187,7 @@ test("a client that sends back what it has read changes nothing, and one that se
 test("without kafka.exactConfigs, a client that sends back the default size leaves the limit of a record alone", () => {
   const sent = replacingEdits(topicEntries(defaults, defaults));
   const recordLimit = (topic: TopicState, isExact: boolean, edits = sent) =>
-    keepingChangeOf(edits, { topic, defaults, isExact }, NEWEST_FEATURE_LEVEL).settings?.recordBytesMax;
+    keepingChangeOf(edits, { topic, defaults, isExact }).settings?.recordBytesMax;
   assert.deepEqual([recordLimit(defaults, false), recordLimit(defaults, true)], [undefined, 2 ** 21]);
   assert.equal(recordLimit(after(defaults, set("max.message.bytes", "10000000")), false), 0);
   assert.equal(recordLimit(defaults, false, [edit("max.message.bytes", "2000000")]), 2_000_000);
@@ -215,11 +213,14 @@ test("the deletion of an unknown configuration changes nothing", () => {
 });
 
 const newTopic = (name: string, configs: { name: string; value: string }[] = []) =>
-  topicRequestOf({ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs }, defaults, 8);
+  topicRequestOf({ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs }, defaults);
 
 test("a new topic gets the last value of a repeated configuration", () => {
   const configs = ["5000", "7000"].map((value) => ({ name: "retention.ms", value }));
-  assert.deepEqual(newTopic("orders", configs).settings, { retentionMs: 7_000 });
+  assert.deepEqual(newTopic("orders", configs).settings, {
+    retentionMs: 7_000,
+    kafkaConfigs: { "retention.ms": "7000" },
+  });
 });
 
 test("a new topic cannot have the name of one of Kafka's internal topics", () => {
@@ -259,10 +260,4 @@ test("uploads stop only on purpose, and every state survives being read and sent
     const entries = topicEntries(topic, defaults);
     assert.deepEqual(topicEntries(after(topic, changeOf(replacingEdits(entries), topic, defaults)), defaults), entries);
   }
-});
-
-test("a controller of an earlier release gets no settings of tiering from a reset", () => {
-  const tieredAt = (level: number) =>
-    changeOf(editsAtLevel(replacingEdits([]), level), defaults, defaults).settings?.tiered;
-  assert.deepEqual([tieredAt(8), tieredAt(9)], [undefined, false]);
 });

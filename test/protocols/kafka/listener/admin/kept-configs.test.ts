@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { kafkaConfigsAfter } from "../../../../../src/base/topics/kafka-configs.ts";
-import { resolveTiering, settingsAtLevel } from "../../../../../src/core/cluster/controller/check-topic-settings.ts";
+import { resolveTiering } from "../../../../../src/core/cluster/controller/check-topic-settings.ts";
 import {
   ConfigOperation,
   replacingEdits,
@@ -37,7 +37,7 @@ function edited(
     value,
     configOperation: value === null ? ConfigOperation.delete : operation,
   }));
-  return changed(topic, keepingChangeOf(edits, { topic, defaults }, 9));
+  return changed(topic, keepingChangeOf(edits, { topic, defaults }));
 }
 
 const ownOf = (topic: TopicState, localRetentionMs = 0) =>
@@ -125,23 +125,10 @@ test("tiering that the brokers turn on for every new topic is not the topic's ow
 test("the kept texts are limited, with room for all configurations", () => {
   const topic = changed(
     defaults,
-    keepingChangeOf(replacingEdits(topicEntries(defaults, defaults)), { topic: defaults, defaults }, 9),
+    keepingChangeOf(replacingEdits(topicEntries(defaults, defaults)), { topic: defaults, defaults }),
   );
   assert.throws(
     () => kafkaConfigsAfter(topic.settings.kafkaConfigs, { other: "x".repeat(4_000) }),
     /the limit is 4096/,
   );
-});
-
-test("below feature level 9, nothing new is stored, and append times are refused", () => {
-  assert.deepEqual(
-    keepingChangeOf(
-      [{ name: "message.timestamp.type", value: "CreateTime", configOperation: 0 }],
-      { topic: defaults, defaults },
-      8,
-    ),
-    {},
-  );
-  assert.deepEqual(settingsAtLevel({ timestampType: "create", kafkaConfigs: { preallocate: "true" } }, 8), {});
-  assert.throws(() => settingsAtLevel({ timestampType: "append" }, 8), /need feature level 9/);
 });

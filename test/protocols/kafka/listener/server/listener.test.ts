@@ -394,12 +394,6 @@ test("a listener that stops ends the waits, and sends the responses that are in 
   await Promise.all([client.closed, stopped]);
 });
 
-test("below its feature level the listener refuses connections, and the log names the remedy", async (t) => {
-  const scene = await listen(t, { featureLevel: features.kafka.level - 1 });
-  await (await scene.client()).closed;
-  assert.match(scene.warnings.join(), /need feature level 7, and the cluster has level 6.*quire cluster upgrade/);
-});
-
 test("a request that waits for its turn outlasts the idle time, and starts before the end of its input cancels it", async (t) => {
   const scene = await listen(t, { limits: { idleMs: 2_000 } });
   const socket = await scene.raw();

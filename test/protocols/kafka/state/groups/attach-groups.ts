@@ -11,7 +11,6 @@ export const defaultKafkaGroupSettings: KafkaGroupSettings = {
 
 /** For tests whose topics never grow. */
 export const withoutGrowth: GrowthRequests = {
-  canHoldFetches: false,
   findFetches: async () => [],
   findWaits: async () => [],
   firstOffsets: async () => [],

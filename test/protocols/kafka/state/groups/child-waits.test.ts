@@ -18,7 +18,7 @@ import { defaultKafkaGroupSettings, withoutGrowth, withoutOffsets } from "./atta
 
 const FIRST_OFFSET = 3;
 
-/** A group of the consumer protocol with one member, in a topic that has grown. No fetches are held. */
+/** A group of the consumer protocol with one member, in a topic that has grown. */
 function setUp(growths: readonly Growth[], committed: Readonly<Record<number, number>>) {
   const [view, clock, stored] = [new FakeView(1), new FakeClock(), new StoredGroups()];
   const topic = view.addTopic("t", growths.at(-1)?.to, { growths });
@@ -69,7 +69,6 @@ function setUp(growths: readonly Growth[], committed: Readonly<Record<number, nu
     beat,
     host,
     clock,
-    requests,
     commit(partition: number, offset: number): void {
       membership.waits.beforeCommit();
       offsets[partition] = offset;
@@ -133,49 +132,40 @@ test("the description of a wait follows the commits since the last check", async
 
 test("a new group that begins at the end of a parent gets no offset in the child", async () => {
   const { offsets, beat, after } = setUp(DOUBLED, {});
-  assert.deepEqual(await beat(), [0, 1]);
+  assert.deepEqual(await beat(), [0, 1, 2, 3]);
   offsets[0] = 15;
-  assert.deepEqual([await after(2), offsets[2]], [[0, 1, 2], undefined]);
+  assert.deepEqual([await after(2), offsets[2]], [[0, 1, 2, 3], undefined]);
 });
 
 test("a group that began at the end of a child does not get its past after a restart", async () => {
   const { offsets, beat, after, commit, leave, failOver } = setUp(DOUBLED, {});
   await beat();
   commit(0, 15);
-  assert.deepEqual(await after(31), [0, 1, 2, 3]);
+  assert.deepEqual(await after(2), [0, 1, 2, 3]);
   await leave();
   failOver();
-  assert.deepEqual([await beat(), offsets[2], offsets[3]], [[0, 1, 2], -1, -1]);
+  assert.deepEqual([await beat(), offsets[2], offsets[3]], [[0, 1, 2, 3], -1, -1]);
 });
 
 test("a group whose first commit is before the fence begins at the child's first record", async () => {
-  const { offsets, beat, after, commit } = setUp(DOUBLED, {});
+  const { offsets, beat, commit, leave, failOver } = setUp(DOUBLED, {});
   await beat();
   commit(0, 9);
-  assert.deepEqual([await after(2), offsets[2]], [[0, 1], FIRST_OFFSET]);
+  await leave();
+  failOver();
+  assert.deepEqual([await beat(), offsets[2]], [[0, 1, 3], FIRST_OFFSET]);
 });
 
-for (const event of ["its first commit", "a rise of the level"])
-  test(`below level 11, a group that is older than a child begins at its first record after ${event}`, async () => {
-    const { offsets, host, clock, requests } = setUp(DOUBLED, {});
-    const { waits } = host();
-    const members = { owned: () => [0, 1].map((partition) => ({ topic: "t", partition })) };
-    await waits.check(["t"], members);
-    assert.deepEqual([waits.isHeld({ topic: "t", partition: 2 }), offsets[2]], [true, undefined]);
-    if (event === "its first commit") {
-      waits.beforeCommit();
-      offsets[0] = 15;
-    } else Object.assign(requests, { canHoldFetches: true });
-    clock.advance(1_000);
-    await waits.check(["t"], members);
-    await setImmediate();
-    assert.deepEqual([waits.isHeld({ topic: "t", partition: 2 }), offsets[2]], [false, FIRST_OFFSET]);
-  });
+test("a group without offsets that is older than a child gets it at once, and begins at its first record", async () => {
+  const { offsets, host } = setUp(DOUBLED, {});
+  const { waits } = host();
+  await waits.check(["t"], { owned: () => [0, 1].map((partition) => ({ topic: "t", partition })) });
+  assert.deepEqual([waits.isHeld({ topic: "t", partition: 2 }), offsets[2]], [false, FIRST_OFFSET]);
+});
 
 test("a group that has found nothing to commit in an idle parent begins at the child's first record", async () => {
-  const { offsets, beat, after } = setUp(DOUBLED, { 0: 10 });
-  await beat();
-  assert.deepEqual([await after(31), offsets[3]], [[0, 1, 2, 3], FIRST_OFFSET]);
+  const { offsets, beat } = setUp(DOUBLED, { 0: 10 });
+  assert.deepEqual([await beat(), offsets[3]], [[0, 1, 2, 3], FIRST_OFFSET]);
 });
 
 test("a group waits again in a topic that it had left", async () => {
@@ -183,7 +173,7 @@ test("a group waits again in a topic that it had left", async () => {
   await beat();
   await beat(["other"]);
   assert.deepEqual(await after(2), []);
-  delete offsets[0];
+  offsets[0] = 0;
   assert.deepEqual(await beat(["t"]), [0, 1, 3]);
 });
 
@@ -208,15 +198,10 @@ test("a classic group repeats an assignment with a partition about which the coo
   assert.ok("assignment" in (await sync(0)));
 });
 
-test("below level 11, a group that never commits waits 30 seconds for each growth, and a new coordinator takes nothing back", async () => {
-  const growths = [
-    { from: 1, to: 2, fences: [10] },
-    { from: 2, to: 4, fences: [10, 10] },
-  ];
-  const { beat, after, failOver } = setUp(growths, {});
-  await beat();
-  assert.deepEqual([await after(29), await after(2), await after(28)], [[0], [0, 1, 2], [0, 1, 2]]);
-  assert.deepEqual(await after(3), [0, 1, 2, 3]);
+test("a new coordinator takes no child back from its owner", async () => {
+  const { offsets, beat, after, failOver } = setUp(DOUBLED, { 0: 10, 1: 20 });
+  assert.deepEqual(await beat(), [0, 1, 2, 3]);
+  offsets[0] = 0;
   failOver();
   assert.deepEqual(await after(3), [0, 1, 2, 3]);
 });

@@ -48,7 +48,6 @@ async function setUp(
     },
     clock,
     requests: {
-      canHoldFetches: true,
       findFetches: async (queries) =>
         queries.map(({ clientId, withinMs }) => ({
           connections: positions.find(clientId, parentId, withinMs),
@@ -155,7 +154,6 @@ test("a connection is held by the likeliest claims, and only at the first record
     const findClaims = async () => ({ claims: claims.map((claim) => ({ ...usual, ...claim })), isComplete });
     const routing = {
       clock,
-      view: { featureLevel: 11 },
       fetchCalls: { positions: new FetchPositions(clock), findClaims },
     };
     const call = { clientId: "app", caller: { address: "here:1" }, signal: new AbortController().signal };

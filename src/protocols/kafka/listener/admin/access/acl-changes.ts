@@ -1,7 +1,7 @@
 /** Decides which rules a request adds or removes. No decision allows more than the request asks for. */
 
-import { type AccessRule, KAFKA_OPERATIONS } from "../../../../../base/access/access.ts";
-import { hasConditions, holderOf } from "../../../../../base/access/principals.ts";
+import { type AccessRule } from "../../../../../base/access/access.ts";
+import { holderOf } from "../../../../../base/access/principals.ts";
 import { QuireError } from "../../../../../base/errors.ts";
 import { ANONYMOUS_USER } from "../../../../../base/settings/listener-security.ts";
 import { ruleKey } from "../../../../../core/cluster/metadata/rule-table.ts";
@@ -9,12 +9,10 @@ import { type Acl, AclProblem, aclsOf, partsOf, ruleOf } from "../../../model/ac
 import { refuse } from "../refusal.ts";
 import { type AclFilter, matches } from "./acl-filter.ts";
 
-/** The rule to add for an ACL; null if the ACL needs none; or its refusal. */
-export type Creation = AccessRule | null | QuireError;
+/** The rule to add for an ACL, or its refusal. */
+export type Creation = AccessRule | QuireError;
 
 export interface AclSupport {
-  /** Whether the cluster has `features.kafkaAcls`. Otherwise, rules have no conditions and fewer operations. */
-  readonly hasAllRules: boolean;
   /** The setting `kafka.exactAcls`. */
   readonly isExact: boolean;
   /** Whether `auth.mode` is required. Otherwise, a client without a login may do everything. */
@@ -45,10 +43,8 @@ export function creationsOf(
         const hasSibling: HasSibling = (operation) => known.has(ruleKey({ ...rule, operation }));
         const operation = operationFor(rule, hasSibling, support);
         // A part that has a rule of its own would be listed twice beside `alter`.
-        const hasPart = partsOf({ ...rule, operation: operation ?? "all" }).some((part) =>
-          presentKeys.has(ruleKey(part)),
-        );
-        return operation && (hasPart ? rule : { ...rule, operation });
+        const hasPart = partsOf({ ...rule, operation }).some((part) => presentKeys.has(ruleKey(part)));
+        return hasPart ? rule : { ...rule, operation };
       } catch (thrown) {
         if (thrown instanceof QuireError) return thrown;
         throw thrown;
@@ -60,44 +56,16 @@ export function creationsOf(
   return decideBeside(asked.filter((_, at) => !(first[at] instanceof QuireError)).filter(isRule));
 }
 
-function operationFor(rule: AccessRule, hasSibling: HasSibling, support: AclSupport): AccessRule["operation"] | null {
-  const { operation, resource, deny } = rule;
+function operationFor(rule: AccessRule, hasSibling: HasSibling, support: AclSupport): AccessRule["operation"] {
+  const { operation, resource } = rule;
   if (holderOf(rule.principal) === `user:${ANONYMOUS_USER}` && !support.requiresLogins)
     invalid("no rule restricts User:ANONYMOUS here; require a login with auth.mode, and use an anonymous listener");
   if (operation === "create-topics" && !support.isExact)
     invalid("CREATE on the cluster has an effect only with kafka.exactAcls; set it, or use CREATE on the topic *");
   const isPart = resource === "topic" && (operation === "add-partitions" || operation === "alter-configs");
   const isWhole = isPart && hasSibling("add-partitions") && hasSibling("alter-configs");
-  if (support.hasAllRules) return isWhole ? "alter" : operation;
-
-  const upgrade = 'or run "quire cluster upgrade"';
-  if (hasConditions(rule.principal)) invalid(`use the host * and only a user's name, ${upgrade}`);
-  if (isPart)
-    return isWhole || hasSibling("all")
-      ? "alter"
-      : invalid(`ALTER and ALTER_CONFIGS on a topic are one permission; ask for both in one request, ${upgrade}`);
-  // Every user may produce with idempotence.
-  if (operation === "idempotent-write" && !deny) return null;
-  // Configurations are visible to every user who may describe the resource, so the ACL must say nothing new.
-  if (operation === "describe-configs")
-    return (deny ? DENYING_DESCRIBE : ALLOWING_DESCRIBE).some(hasSibling)
-      ? null
-      : invalid(`DESCRIBE and DESCRIBE_CONFIGS are one permission; ask for both in one request, ${upgrade}`);
-  return operation in KAFKA_OPERATIONS
-    ? invalid(`use READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE or ALL, ${upgrade}`)
-    : operation;
+  return isWhole ? "alter" : operation;
 }
-
-const DENYING_DESCRIBE = ["all", "describe"] as const;
-const ALLOWING_DESCRIBE = [
-  ...DENYING_DESCRIBE,
-  "read",
-  "write",
-  "create",
-  "delete",
-  "alter",
-  "add-partitions",
-] as const;
 
 export interface Deletion {
   readonly rule: AccessRule;
@@ -108,8 +76,6 @@ export interface Deletion {
   readonly acls: readonly { readonly filter: number; readonly acl: Acl }[];
   /** The part of the rule that stays, as a rule of its own. */
   readonly rest?: AccessRule;
-  /** Present if the rule must stay. */
-  readonly refusal?: string;
 }
 
 /**
@@ -119,7 +85,7 @@ export interface Deletion {
 export function deletionOf(
   filters: readonly AclFilter[],
   rule: AccessRule,
-  { hasAllRules, isExact }: AclSupport,
+  { isExact }: AclSupport,
 ): Deletion | undefined {
   const all = aclsOf(rule).map((acl) => ({ acl, filter: filters.findIndex((filter) => matches(filter, acl)) }));
   const acls = all.filter(({ filter }) => filter >= 0);
@@ -127,9 +93,7 @@ export function deletionOf(
   if (first === undefined) return undefined;
   const rest = partsOf(rule).find((_, at) => all[at]?.filter === -1);
   if (rest === undefined) return { rule, acls };
-  if (hasAllRules && (isExact || rule.deny)) return { rule, acls, rest };
-  if (rule.deny)
-    return { rule, acls, refusal: "one rule denies ALTER and ALTER_CONFIGS on a topic; delete both in one request" };
+  if (isExact || rule.deny) return { rule, acls, rest };
   return { rule, acls: all.map(({ acl }) => ({ acl, filter: first.filter })) };
 }
 

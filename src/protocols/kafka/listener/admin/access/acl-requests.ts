@@ -2,7 +2,6 @@
 
 import type { AccessRule } from "../../../../../base/access/access.ts";
 import { QuireError } from "../../../../../base/errors.ts";
-import { features, supports } from "../../../../../base/feature-level.ts";
 import { accessLimits } from "../../../../../base/limits.ts";
 import { changeAccess, newestAccess } from "../../../../../server/routing/access.ts";
 import { audited } from "../../../../../server/routing/audited.ts";
@@ -19,7 +18,6 @@ import { type AclSupport, creationsOf, deletionOf, distinctRules } from "./acl-c
 import { matches } from "./acl-filter.ts";
 
 const supportOf = (edge: KafkaEdge): AclSupport => ({
-  hasAllRules: supports(edge.routing.view, features.kafkaAcls),
   isExact: hasExactAcls(edge),
   requiresLogins: edge.settings.requiresLogins,
 });
@@ -56,7 +54,7 @@ export async function createAcls(
     const access = await newestAccess(edge.routing);
     const acls = creations.map(({ resourcePatternType, ...acl }) => ({ ...acl, patternType: resourcePatternType }));
     const decided = creationsOf(acls, (principal) => access.rulesOf(principal), supportOf(edge));
-    const add = distinctRules(decided.flatMap((each) => (each === null || each instanceof QuireError ? [] : each)));
+    const add = distinctRules(decided.flatMap((each) => (each instanceof QuireError ? [] : each)));
     // With only the other ACLs in force, users could do what the refused one was meant to prevent.
     const refusedDenial = decided.find(
       (each, at) => each instanceof QuireError && acls[at]?.permissionType === PermissionType.deny,
@@ -94,14 +92,11 @@ export async function deleteAcls(
     let outcome = SUCCESS;
     while (deletions.length > 0) {
       const some = deletions.splice(0, accessLimits.rulesPerRequest);
-      const remove = some.flatMap(({ rule, refusal }) => (refusal === undefined ? rule : []));
+      const remove = some.map(({ rule }) => rule);
       const add = some.flatMap(({ rest }) => rest ?? []);
       if (outcome === SUCCESS) outcome = await changeRules(edge, { add, remove }, call);
-      for (const { acls, refusal } of some) {
-        const result =
-          refusal === undefined ? outcome : { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: refusal };
-        for (const { filter, acl } of acls) filterResults[filter]?.matchingAcls.push({ ...acl, ...result });
-      }
+      for (const { filter, acl } of some.flatMap(({ acls }) => acls))
+        filterResults[filter]?.matchingAcls.push({ ...acl, ...outcome });
     }
     return { filterResults };
   } catch (thrown) {

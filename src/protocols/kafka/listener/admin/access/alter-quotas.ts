@@ -1,6 +1,5 @@
 import type { Quota } from "../../../../../base/access/access.ts";
 import { isAnyName, isClientId, STORED_NAMES } from "../../../../../base/access/access-names.ts";
-import { features, supports } from "../../../../../base/feature-level.ts";
 import { accessLimits } from "../../../../../base/limits.ts";
 import { changeAccess, newestAccess } from "../../../../../server/routing/access.ts";
 import { audited } from "../../../../../server/routing/audited.ts";
@@ -46,9 +45,7 @@ export async function alterQuotas(
       const rates = ratesOf(item);
       const quota = { ...NO_LIMITS, ...(await newestAccess(routing)).quota(holder), ...holder, ...rates };
       // The metadata merges the limits, because another request may change the quota meanwhile.
-      const change = supports(routing.view, features.atomicEdits)
-        ? { quota: { ...NO_LIMITS, ...holder, ...rates }, ifPresent: rates }
-        : { quota };
+      const change = { quota: { ...NO_LIMITS, ...holder, ...rates }, ifPresent: rates };
       if (!request.validateOnly)
         await audited(call, { quota }, () => changeAccess(routing, { kind: "set-quota", ...change }, changing));
       return { entity, ...SUCCESS };

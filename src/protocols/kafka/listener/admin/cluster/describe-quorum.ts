@@ -1,5 +1,4 @@
 import { splitAddress } from "../../../../../base/address.ts";
-import { features, supports } from "../../../../../base/feature-level.ts";
 import type { QuorumMember } from "../../../../../core/cluster/controller/quorum-admin.ts";
 import type { DescribeQuorumRequest, DescribeQuorumResponse } from "../../../protocol/generated/describe-quorum.ts";
 import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
@@ -28,13 +27,6 @@ export async function describeQuorum(
       refuse(
         "UNKNOWN_TOPIC_OR_PARTITION",
         `only the quorum of the cluster metadata is described; ask for partition 0 of ${METADATA_TOPIC}`,
-      );
-    }
-    if (!supports(view, features.describeQuorum)) {
-      refuse(
-        "UNSUPPORTED_VERSION",
-        `DescribeQuorum needs feature level ${features.describeQuorum.level}, and the cluster has ${view.featureLevel}; ` +
-          "run: quire cluster upgrade",
       );
     }
     const { leader, term, commitIndex, voters, learners } = await routing.controllerCalls.describeQuorum({}, call);

@@ -1,5 +1,4 @@
 import { QuireError } from "../../../../../base/errors.ts";
-import { features, supports } from "../../../../../base/feature-level.ts";
 import { checkTopicName } from "../../../../../base/names.ts";
 import { checkOwnedTopicChange } from "../../../../../base/queues/served-queue-guards.ts";
 import { checkSchemasChange } from "../../../../../base/topics/schemas-topic.ts";
@@ -16,7 +15,7 @@ import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
 import { answerEach, checkCount, distinct, refuseRepeated } from "../admin-steps.ts";
 import { needToAlter } from "../finer-rights.ts";
 import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.ts";
-import { auditedConfigs, type ConfigEdit, ConfigOperation, editsAtLevel, replacingEdits } from "./config-change.ts";
+import { auditedConfigs, type ConfigEdit, ConfigOperation, replacingEdits } from "./config-change.ts";
 import { defaultsOf } from "./config-entries.ts";
 import type { ConfigLog } from "./config-log.ts";
 import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.ts";
@@ -121,19 +120,18 @@ async function editTopic(
   const { routing } = edge;
   for (let attempt = 1; ; attempt++) {
     const topic = await newestTopic(routing, name, call);
-    const { featureLevel } = routing.view;
-    const change = keepingChangeOf(
-      editsAtLevel(edits, featureLevel),
-      { topic, defaults: defaultStateFor(topic, defaultsOf(edge)), isExact: edge.settings.exactConfigs?.() },
-      featureLevel,
-    );
+    const change = keepingChangeOf(edits, {
+      topic,
+      defaults: defaultStateFor(topic, defaultsOf(edge)),
+      isExact: edge.settings.exactConfigs?.(),
+    });
     if (validateOnly) checkOwnedTopicChange(queueOwning(routing.view, name), topic, change);
     if (validateOnly) checkSchemasChange(topic, change.settings);
     if (validateOnly) return;
     const kafkaConfigs = { ...topic.settings.kafkaConfigs, ...change.settings?.kafkaConfigs };
     const changed = { ...topic, ...change, settings: { ...topic.settings, ...change.settings, kafkaConfigs } };
     if (Object.keys(change).length === 0) return log.accepted(call, changed, edits);
-    const isConditional = supports(featureLevel, features.atomicEdits) && !replacesAll && edits.some(dependsOnPresent);
+    const isConditional = !replacesAll && edits.some(dependsOnPresent);
     try {
       await updateTopic(routing, name, isConditional ? { ...change, ifVersion: topic.version } : change, call);
       return log.accepted(call, changed, edits);

@@ -1,10 +1,8 @@
-/** Decides what edits of Kafka's configurations change in a topic. */
-import { features, supports } from "../../../../../base/feature-level.ts";
 import { suggest } from "../../../../../base/text/suggest.ts";
 import { refuse, shortened, shown } from "../refusal.ts";
 import { listOf } from "./config-values.ts";
-import { ENABLE, tieredAfter } from "./tiered-after.ts";
-import { type ConfigChange, TIER_CONFIGS, TOPIC_CONFIGS, type TopicConfig, type TopicState } from "./topic-configs.ts";
+import { tieredAfter } from "./tiered-after.ts";
+import { type ConfigChange, TOPIC_CONFIGS, type TopicConfig, type TopicState } from "./topic-configs.ts";
 
 /** The numbers of the protocol. */
 export const ConfigOperation = { set: 0, delete: 1, append: 2, subtract: 3 } as const;
@@ -39,17 +37,6 @@ export function changeOf(edits: readonly ConfigEdit[], present: TopicState, defa
   }
   const tiered = tieredAfter(texts, present.settings.tiered);
   return tiered === undefined ? change : { ...change, settings: { ...change.settings, tiered } };
-}
-
-/**
- * Below `features.tiers`, drops the edits that earlier releases ignore, because their controller would refuse the
- * settings.
- */
-export function editsAtLevel(edits: readonly ConfigEdit[], featureLevel: number): readonly ConfigEdit[] {
-  const isEnabled = edits.some(({ name, value }) => name === ENABLE && value?.trim().toLowerCase() === "true");
-  return supports(featureLevel, features.tiers) || isEnabled
-    ? edits
-    : edits.filter((edit) => !TIER_CONFIGS.some(({ name }) => name === edit.name));
 }
 
 /** Returns the edits of the older AlterConfigs, which resets every configuration for which it has no value. */

@@ -5,8 +5,6 @@
  */
 
 import { QuireError } from "../../../../../base/errors.ts";
-import { features, supports } from "../../../../../base/feature-level.ts";
-import { isLarge } from "../../../../../base/topics/size-limits.ts";
 import { type ConfigEdit, ConfigOperation, changeOf, editedList } from "./config-change.ts";
 import type { Given } from "./config-values.ts";
 import { type ConfigChange, TIER_CONFIGS, TOPIC_CONFIGS, type TopicConfig, type TopicState } from "./topic-configs.ts";
@@ -84,13 +82,11 @@ function stateWith(kept: readonly Kept[], start: TopicState): TopicState {
   return state;
 }
 
-/** Like `changeOf`, and keeps the given texts if the cluster can. @throws QuireError for the first invalid edit */
+/** Like `changeOf`, and keeps the given texts. @throws QuireError for the first invalid edit */
 export function keepingChangeOf(
   edits: readonly ConfigEdit[],
   { topic, defaults, isExact }: Record<"topic" | "defaults", TopicState> & { readonly isExact?: boolean | undefined },
-  featureLevel: number,
 ): ConfigChange {
-  if (!supports(featureLevel, features.kafkaConfigs)) return withUsualRecords(changeOf(edits, topic, defaults));
   const values = new Map(describedConfigs(topic, defaults).map(({ config, value }) => [config.name, value]));
   const unedited = SEGMENT_AGES.filter((name) => !edits.some((edit) => edit.name === name));
   const repeated =
@@ -119,12 +115,6 @@ function withFormerRecordLimit(change: ConfigChange, topic: TopicState): ConfigC
   const { recordBytesMax = 0, ...settings } = change.settings ?? {};
   const isTooLarge = (topic.settings.recordBytesMax ?? 0) > recordBytesMax;
   return { ...change, settings: isTooLarge ? { ...settings, recordBytesMax: 0 } : settings };
-}
-
-/** Drops a limit of records that fits into a usual batch. A cluster without large records would refuse the change. */
-function withUsualRecords(change: ConfigChange): ConfigChange {
-  const { recordBytesMax, ...settings } = change.settings ?? {};
-  return recordBytesMax === undefined || isLarge(recordBytesMax) ? change : { ...change, settings };
 }
 
 function keptText({ value, configOperation }: ConfigEdit, before: string): string | null {

@@ -201,7 +201,7 @@ const MAPPED: readonly TopicConfig[] = [
     show: ({ settings }) => (usesAppendTime(settings) ? "LogAppendTime" : "CreateTime"),
     set(given, { settings }) {
       if (oneOf(given, ["CreateTime", "LogAppendTime"]) === "LogAppendTime") return change({ timestampType: "append" });
-      // A controller of an earlier release does not know the setting.
+      // A topic without the setting has CreateTime already.
       return settings.timestampType === undefined ? {} : change({ timestampType: "create" });
     },
   }),
@@ -347,9 +347,8 @@ const UNMAPPED: readonly TopicConfig[] = [
       oneOf(given, ["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"]);
       return {};
     },
-    whyUnserved({ name, text }, { settings }, isExact) {
+    whyUnserved({ text }, _topic, isExact) {
       if (text.toLowerCase() === "producer") return undefined;
-      if (settings.kafkaConfigs?.[name] == null) return 'the cluster cannot keep it; run "quire cluster upgrade"';
       return isExact ? undefined : "batches are stored as they arrive; set kafka.exactConfigs";
     },
   }),

@@ -62,7 +62,7 @@ async function create(
 ): Promise<CreatableTopicResult> {
   checkReady(edge.routing.view);
   const defaults = defaultsOf(edge);
-  const request = topicRequestOf(topic, defaults, edge.routing.view.featureLevel, edge.settings.exactConfigs?.());
+  const request = topicRequestOf(topic, defaults, edge.settings.exactConfigs?.());
   const created = await createTopic(edge.routing, { ...request, validateOnly }, call);
   if (!validateOnly) log.accepted(call, created, editsOf(topic));
   const result = { name: topic.name, topicId: created.topicId || ZERO_UUID, ...SUCCESS };

@@ -14,12 +14,7 @@ import { refuse } from "../refusal.ts";
 const DEFAULT = -1;
 
 /** @throws QuireError for a request that the controller need not see */
-export function topicRequestOf(
-  topic: CreatableTopic,
-  defaults: ClusterDefaults,
-  featureLevel: number,
-  isExact?: boolean,
-): TopicRequest {
+export function topicRequestOf(topic: CreatableTopic, defaults: ClusterDefaults, isExact?: boolean): TopicRequest {
   checkTopicName(topic.name);
   if (KAFKA_INTERNAL_TOPICS.has(topic.name)) {
     refuse(
@@ -29,7 +24,7 @@ export function topicRequestOf(
   }
   const shape = topic.assignments.length === 0 ? countedShape(topic, defaults) : assignedShape(topic);
   const state = defaultState({ ...defaults, replicas: shape.replicas });
-  const change = keepingChangeOf(editsOf(topic), { topic: state, defaults: state, isExact }, featureLevel);
+  const change = keepingChangeOf(editsOf(topic), { topic: state, defaults: state, isExact });
   return { name: topic.name, ...shape, ...change };
 }
 
