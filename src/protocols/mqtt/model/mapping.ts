@@ -83,7 +83,7 @@ export function checkMappingFilters(filters: readonly string[]): void {
   }
 }
 
-/** Replaces `levels` in a request that removes them, because an empty list keeps them for clients of release 0.3.0. */
+/** Replaces `levels` in a request that removes them, because an empty list keeps them. */
 export const WHOLE_NAME = 0;
 
 /**

@@ -21,7 +21,7 @@ export const mqttLimits = {
    * coordinator has no more. Replicas apply the count.
    */
   smallSession: { subscriptions: 1_000, filterBytes: 512 * KIB },
-  /** The same limits from feature level 10 on, while the broker has room. */
+  /** The same limits while the broker has room. */
   largeSession: { subscriptions: 100_000, filterBytes: 16 * MIB },
   /** The approximate memory of the subscriptions of all large sessions that are connected to a broker. */
   largeSessionBytesPerBroker: 256 * MIB,

@@ -32,7 +32,7 @@ export type CoordinatorNote =
   | readonly ["given", connectionId: number, given: Given]
   /** The connection has ended, or is about to be taken over. */
   | readonly ["end", connectionId: number, why: EvictionReason]
-  /** Asks whether the connection is still open. From feature level 10 on. */
+  /** Asks whether the connection is still open. */
   | readonly ["probe", connectionId: number];
 
 export interface Connected {
@@ -45,8 +45,8 @@ export interface Connected {
   readonly scans: readonly Scan[];
   /** The ids that wait for PUBREL. Their messages are in their topics. */
   readonly receivedIds: readonly number[];
-  /** The earliest cluster time by the coordinator's clock. Absent before release 0.5.0. */
-  readonly timeMs?: number;
+  /** The earliest cluster time by the coordinator's clock. */
+  readonly timeMs: number;
 }
 
 /** Other requests are answered with null. */

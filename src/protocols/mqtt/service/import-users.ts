@@ -4,9 +4,7 @@ import { rolesField } from "../../../api/security/access-fields.ts";
 import { count, refuseField } from "../../../api/validate.ts";
 import { isStoredName, STORED_NAMES } from "../../../base/access/access-names.ts";
 import type { CallContext } from "../../../base/call-context.ts";
-import { features } from "../../../base/feature-level.ts";
 import type { ImportOutcome } from "../../../base/import-entry.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import { neverHadPassword, type SetUser } from "../../../core/cluster/access-info.ts";
 import { changeAccess, newestAccess } from "../../../server/routing/access.ts";
 import {
@@ -32,7 +30,7 @@ interface Decision {
   readonly command?: () => Promise<SetUser>;
 }
 
-/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, INVALID_FIELD, QUOTA_EXCEEDED */
+/** @throws QuireError INVALID_FIELD, QUOTA_EXCEEDED */
 export async function importUsers(
   routing: MqttRouting,
   request: ImportMqttUsersRequest,
@@ -44,7 +42,6 @@ export async function importUsers(
   if (new Set(users.map(({ name }) => name)).size < users.length)
     refuseField("users", "has a name twice", "send each user once");
   const access = await newestAccess(routing);
-  requireFeature(view, features.mqttImport, "an import from Mosquitto needs");
   const decided = await Promise.all(
     users.map(async (user, at) => ({
       formerRoles: [...access.rolesOf(user.name)],

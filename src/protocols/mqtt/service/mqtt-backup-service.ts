@@ -4,9 +4,7 @@ import type { Edge } from "../../../api/edge.ts";
 import { integer, offsetField, partitionNumber, refuseField, topicName } from "../../../api/validate.ts";
 import { partitionOfKey } from "../../../base/algorithms/murmur2.ts";
 import { type CallContext, maySee } from "../../../base/call-context.ts";
-import { features } from "../../../base/feature-level.ts";
 import { copyLimits } from "../../../base/records/copied-batch.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import { MQTT_PARTITIONS } from "../../../base/topics/coordinator-topic.ts";
 import type { TopicPartition } from "../../../core/cluster/view.ts";
 import { checkReady } from "../../../server/routing/topics.ts";
@@ -25,7 +23,6 @@ export async function listSources(
   context: CallContext,
 ): Promise<Init<messages.ListMqttSourcesResponse>> {
   checkReady(edge.view);
-  requireFeature(edge.view, features.mqtt);
   const coordinators = request.withCoordinators ? await edge.mqtt.backup.uses() : [];
   const { version, topics } = mqttOf(edge.view);
   return { version, topics: topics.filter(({ topic }) => maySee(context, "topic", topic)), coordinators };
@@ -48,8 +45,6 @@ export async function restoreRetained(
     from: offsetField(request.replay.from, "replay.from"),
     to: offsetField(request.replay.to, "replay.to"),
   };
-  if (request.onlyOffsets)
-    requireFeature(edge.view, features.exactCopies, "the offsets of restored retained messages need");
   const skipped = request.records.length > 0 ? await retained.restoreRetained(edge, at, request.records, context) : 0;
   return {
     skipped,

@@ -4,9 +4,7 @@ import { integer, integerOr, refuseField } from "../../../api/validate.ts";
 import { implied } from "../../../base/access/access.ts";
 import { sumOf } from "../../../base/algorithms/sum-of.ts";
 import type { CallContext } from "../../../base/call-context.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { limits, MIB } from "../../../base/limits.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import { shown } from "../../../base/shown.ts";
 import { checkReady } from "../../../server/routing/topics.ts";
 import type * as wire from "../../../wire/generated/messages.ts";
@@ -76,7 +74,6 @@ export async function listMqttRetained(
   const payloadBytesMax = integer(request.payloadBytesMax, "payload_bytes_max", 0, limits.largeBatchBytes) || undefined;
   let after: string | undefined = readToken(request.pageToken, /^\d+:\d+:/)?.input ?? "";
   checkReady(view);
-  if (!supports(view, features.mqtt)) return {};
   const found: StoredMessage[] = [];
   let bytes = 0;
   for (
@@ -108,7 +105,6 @@ export async function deleteMqttRetained(
   { signal }: CallContext,
 ) {
   checkReady(view);
-  requireFeature(view, features.mqtt);
   return { deleted: await mqtt.retained.delete(filter, signal) };
 }
 

@@ -157,8 +157,6 @@ function listenerOf(stage: Stage, reading: Reading, figure: string): Listener {
 
 /** A device that is offline for most of the time, and in half of the runs two more that share a subscription. */
 export function persistentSessions(stage: Stage, { random, has }: FeatureContext): Cast {
-  // Below feature level 11, a backlog ignores the fences.
-  const backlogOrder = has("upgrade") ? "partition" : "key";
   const readings: Reading[] = [];
   const devicesOf = (names: readonly string[], filter: string, order: Guarantee["order"], figure: string) => {
     const reading = stage.ledger.reading(`MQTT ${filter}`, { ...SUBSCRIBER, order, delivery: "at least once" });
@@ -168,7 +166,7 @@ export function persistentSessions(stage: Stage, { random, has }: FeatureContext
     return names.map((name) => new SharedDevice(stage, drawDevice(random, name, { subscribes }), listener));
   };
   const present = new Set([
-    ...devicesOf(["hub"], MAPPED_KEYS, backlogOrder, "mqtt: messages in a persistent session"),
+    ...devicesOf(["hub"], MAPPED_KEYS, "key", "mqtt: messages in a persistent session"),
     ...(random.oneIn(2)
       ? devicesOf(["crew1", "crew2"], `$share/crew/${MAPPED_KEYS}`, "none", "mqtt: shared deliveries")
       : []),

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.ts";
-import { LocalView } from "../../../../src/core/cluster/local-view.ts";
 import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.ts";
 import { jsonOfTable, tableOfJson } from "../../../../src/protocols/amqp/model/table-json.ts";
 import { KnownTopology } from "../../../../src/protocols/amqp/service/topology/known-topology.ts";
@@ -377,20 +376,6 @@ test("a binding that skips denied MQTT topics is reported once, and not as suspe
   await stage.settle(10_000);
   assert.deepEqual(await bodiesIn(stage.shop, "all"), ["open"]);
   assert.deepEqual([reports.mock.callCount(), await stage.suspended()], [1, []]);
-});
-
-test("below feature level 10 nothing crosses, and each message is counted", async (t) => {
-  await using stage = await startStage([], 1, ON);
-  const { admin } = stage;
-  await bound(admin, "all", "#");
-  const device = await watch(admin);
-  const level = t.mock.getter(LocalView.prototype, "featureLevel", () => 9);
-  await device.publish("a/b", "up");
-  await send(admin, "c.d", "down");
-  level.mock.restore();
-  await stage.settle();
-  assert.deepEqual([await bodiesIn(admin, "all"), seenBy(device)], [["down"], ["a/b up"]]);
-  assert.deepEqual(await droppedBy(admin), [{ reason: "not_crossed", count: 2 }]);
 });
 
 test("a coordinator that is deposed while it routes a will sends no copy", async (t) => {

@@ -1,5 +1,4 @@
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import type { NodeId, ReplicaSetId } from "../../../../base/ids.ts";
 import { shortened, shown } from "../../../../base/shown.ts";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.ts";
@@ -161,7 +160,7 @@ export class MqttOperator {
   async #isInUse(): Promise<boolean> {
     const { view, mqtt } = this.#routing;
     checkReady(view);
-    if (view.topic(MQTT_TOPIC) === undefined && supports(view, features.mqtt)) await mqtt.mappings.catchUp();
+    if (view.topic(MQTT_TOPIC) === undefined) await mqtt.mappings.catchUp();
     return view.topic(MQTT_TOPIC) !== undefined;
   }
 

@@ -1,5 +1,4 @@
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import type { ReplicaSetId } from "../../../../base/ids.ts";
 import type { Timer } from "../../../../base/ports.ts";
 import { topicNotFound } from "../../../../base/refusals.ts";
@@ -114,10 +113,9 @@ export class SessionBackup {
       SOURCES_AT_A_TIME,
       async (id) => [id, (await mqtt.ranges.of(id)).readableOffset] as const,
     );
-    const mappings = hasSameMappings &&
-      supports(view, features.exactCopies) && { mappingsVersion: mqttOf(view).version };
-    const draft = supports(view, features.restoreDrafts) && { usesDraft: true as const };
-    return await this.#step(coordinator, { kind: "restore", origin, pages, partitions, others, ...mappings, ...draft });
+    const mappings = hasSameMappings && { mappingsVersion: mqttOf(view).version };
+    const plan = { origin, pages, partitions, others, ...mappings };
+    return await this.#step(coordinator, { kind: "restore", ...plan, usesDraft: true });
   }
 
   close(): void {
@@ -141,7 +139,7 @@ export class SessionBackup {
     // The feed must know the restored sources.
     if (step.kind === "restore") await mappings.catchUp();
     const { tables, writer } = coordinators.at(id);
-    if (step.kind === "restore" && step.usesDraft) {
+    if (step.kind === "restore") {
       const { origin, pages, partitions, mappingsVersion } = step;
       do await writer.commit({ kind: "draft", origin, pages, partitions, mappingsVersion });
       while (tables.restores.isDrafting(step));

@@ -180,7 +180,7 @@ function connected({
   inflightMessages,
   scans,
   received,
-}: StoredSession): Answers["connect"] {
+}: StoredSession): Omit<Answers["connect"], "timeMs"> {
   const { epoch, isPresent, repeatsThrough } = connection as Connection;
   return {
     session: serial,

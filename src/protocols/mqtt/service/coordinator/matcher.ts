@@ -1,4 +1,3 @@
-import { features, supports } from "../../../../base/feature-level.ts";
 import type { ReplicaSetId } from "../../../../base/ids.ts";
 import { KIB } from "../../../../base/limits.ts";
 import { runSliced, type Sliced, scan } from "../../../../base/scheduler/sliced.ts";
@@ -143,7 +142,7 @@ export class Matcher implements FeedReceiver {
   #writeFences(): void {
     const { routing, tables, writer } = this.#coordination;
     const { view, mqtt } = routing;
-    if (view.version === this.#fencesVersion || !supports(view, features.mqttFences)) return;
+    if (view.version === this.#fencesVersion) return;
     this.#fencesVersion = view.version;
     for (const source of mqtt.mappings.sources()) {
       const fences = fencesBefore(view, source);

@@ -2,7 +2,6 @@ import type { Author } from "../../../../base/access/authors.ts";
 import { WRITER_OWNER } from "../../../../base/access/producer-owner.ts";
 import { Fifo } from "../../../../base/algorithms/fifo.ts";
 import type { QuireError, Reason } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import type { ReplicaSetId } from "../../../../base/ids.ts";
 import { limits } from "../../../../base/limits.ts";
 import { withBody } from "../../../../base/records/record-batch.ts";
@@ -65,8 +64,8 @@ export class OutboxRelay {
    * message that could overtake an earlier one is left to its waitlist.
    */
   shipWith(steps: readonly Step[]): void {
-    const { view, mqtt } = this.#coordination.routing;
-    if (!supports(view, features.earlyBatches) || this.#unsorted.size > 0) return;
+    const { mqtt } = this.#coordination.routing;
+    if (this.#unsorted.size > 0) return;
     const early = new Map<ReplicaSetId, { readonly receives: number[]; room: number }>();
     const messages = steps.flatMap((step) => (step.kind === "receive" ? messagesOf(step) : []));
     for (const [at, { parcel }] of messages.entries()) {

@@ -13,7 +13,6 @@ import { mqttLimits } from "../../model/mqtt-limits.ts";
 import type { OutboxEntry } from "../../state/sessions/publish-outbox.ts";
 import type { MqttRouting } from "../mqtt-routing.ts";
 import { retrying } from "../retrying.ts";
-import { levelProblem } from "./level-problem.ts";
 
 /** Passes the messages and wills of MQTT clients to the exchange that `mqtt.exchange` names. */
 export class ExchangeLink {
@@ -34,11 +33,6 @@ export class ExchangeLink {
 
   /** See `JoinedExchange.publish`. */
   publish(messages: readonly Message[], call: SessionCall): Promise<readonly (QuireError | undefined)[]> {
-    const why = levelProblem(this.#routing);
-    if (why !== undefined) {
-      this.#routing.mqtt.dropped.count("not_crossed", messages.length, { why });
-      return Promise.resolve(messages.map(() => undefined));
-    }
     return this.#exchange.publish(
       messages.map((message) => this.#convert(message)),
       call,

@@ -16,7 +16,6 @@ import type { Source } from "../mappings-port.ts";
 import { nameRefusal, propertiesRefusal, sizeRefusal } from "../message-checks.ts";
 import type { MqttRouting } from "../mqtt-routing.ts";
 import { expected } from "../retrying.ts";
-import { levelProblem } from "./level-problem.ts";
 
 /** The size up to which messages share a write. */
 const WRITE_BYTES = 256 * KIB;
@@ -43,9 +42,7 @@ export class LocalSubscribers implements JoinedSubscribers {
 
   admits(name: string): boolean {
     const problem = isText(name) ? nameProblem(name) : "is not valid text";
-    const why =
-      levelProblem(this.#routing) ??
-      (problem === undefined ? nameRefusal(this.#routing, name)?.message : `the routing key ${problem}`);
+    const why = problem === undefined ? nameRefusal(this.#routing, name)?.message : `the routing key ${problem}`;
     if (why !== undefined) this.#routing.mqtt.dropped.count("not_crossed", 1, { why });
     return why === undefined;
   }

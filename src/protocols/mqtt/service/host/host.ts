@@ -1,6 +1,5 @@
 import { authorOf } from "../../../../base/access/authors.ts";
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import type { ReplicaSetId } from "../../../../base/ids.ts";
 import type { Counter } from "../../../../base/ports.ts";
 import { NameAccess } from "../../../../server/security/name-access.ts";
@@ -88,9 +87,8 @@ export class Host implements Sessions, HostParts {
   ): Promise<HostedSession> {
     const { clientId, cleanStart, expiryMs, inflightMax, call } = request;
     const line = this.lineOf(clientId);
-    const { mqttBroker, view } = this.routing;
-    const splitsOverlaps =
-      mqttBroker.config.splitOverlaps && client.takesProperties && supports(view, features.splitOverlaps);
+    const { mqttBroker } = this.routing;
+    const splitsOverlaps = mqttBroker.config.splitOverlaps && client.takesProperties;
     const unsettledWill = will?.device && { name: will.name, device: will.device };
     let state: Connected | undefined;
     const accepted = (connectionId: number, connected: Connected): HostedSession => {
@@ -167,7 +165,7 @@ export class Host implements Sessions, HostParts {
       this.routing.mqtt.dropped.count("denied_publish", 1, { clientId, why: thrown.message });
       return undefined;
     }
-    const namesDevice = this.routing.mqttBroker.config.orderWills && supports(this.routing.view, features.deviceWills);
+    const namesDevice = this.routing.mqttBroker.config.orderWills;
     const device = namesDevice && {
       device: deviceOf(call.caller.principal ?? "", will.message, arrivedMs),
     };

@@ -80,7 +80,7 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
     this.#sinceMs = Math.round(this.host.routing.time.now().latestMs);
     this.isStored = this.#expiryMs > 0 || this.isPresent;
     const { time, clock } = this.host.routing;
-    const { timeMs = 0 } = connected;
+    const { timeMs } = connected;
     this.coordinatorOffsetMs = timeMs > time.now().latestMs ? timeMs - clock.monotonicMs() : undefined;
     for (const packetId of connected.receivedIds) this.#publishing().received(packetId);
     this.given(connected.flights);

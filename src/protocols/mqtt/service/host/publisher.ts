@@ -1,6 +1,5 @@
 import { Fifo } from "../../../../base/algorithms/fifo.ts";
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { KIB, limits } from "../../../../base/limits.ts";
 import { jobOfExpiry } from "../../model/job-of-expiry.ts";
 import type { Message } from "../../model/message.ts";
@@ -84,8 +83,7 @@ export class Publisher implements WaitlistWriter {
 
   /** See `PendingPublish.notBeforeMs`. */
   get notBeforeMs(): number | undefined {
-    const isKnown = this.#retainedMs > 0 && supports(this.#session.host.routing.view, features.retainedDates);
-    return isKnown ? this.#retainedMs : undefined;
+    return this.#retainedMs > 0 ? this.#retainedMs : undefined;
   }
 
   publish(message: Message, givenId: number, done: Publish["done"]): void {
@@ -280,8 +278,7 @@ export class Publisher implements WaitlistWriter {
     this.#receives ??= { publishes: [], bytes: 0 };
     this.#receives.bytes += bytes;
     const count = this.#receives.publishes.push(publish);
-    if (!supports(host.routing.view, features.joinedSteps)) this.#sendReceives();
-    else if (count === 1) void Promise.resolve().then(() => this.#sendReceives());
+    if (count === 1) void Promise.resolve().then(() => this.#sendReceives());
   }
 
   /**
@@ -304,7 +301,7 @@ export class Publisher implements WaitlistWriter {
   }
 
   #release(release: Release): void {
-    const { isStored, host } = this.#session;
+    const { isStored } = this.#session;
     const { packetId, done } = release;
     const wasKnown = this.#receivedIds?.delete(packetId) ?? false;
     if (!isStored) return done(wasKnown);
@@ -312,7 +309,7 @@ export class Publisher implements WaitlistWriter {
     this.#sendReceives();
     this.#releases ??= [];
     const count = this.#releases.push(release);
-    if (count === RELEASES_PER_STEP || !supports(host.routing.view, features.joinedSteps)) this.#sendReleases();
+    if (count === RELEASES_PER_STEP) this.#sendReleases();
     else if (count === 1) void Promise.resolve().then(() => this.#sendReleases());
   }
 

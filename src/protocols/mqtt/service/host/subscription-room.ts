@@ -1,7 +1,6 @@
 /** Decides whether a session and its broker have room for a further subscription. */
 
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { treeBytesOf } from "../../model/filter-tree.ts";
 import { mqttLimits } from "../../model/mqtt-limits.ts";
 import { isShared } from "../../model/names.ts";
@@ -31,12 +30,10 @@ export class SubscriptionRoom {
   /** Returns why the session cannot have a further subscription, or undefined. */
   refusalOf(filter: string): QuireError | undefined {
     const { smallSession, largeSession, largeSessionBytesPerBroker, sharedSubscriptionsPerSession } = mqttLimits;
-    const { routing, memory } = this.#session.host;
+    const { memory } = this.#session.host;
     const count = this.#count + 1;
     const bytes = this.#filterBytes + sizeOf(filter);
     if (fits(smallSession, count, bytes)) return undefined;
-    if (!supports(routing.view, features.largeSessions))
-      return tooMany(smallSession, `below feature level ${features.largeSessions.level}; run: quire cluster upgrade`);
     if (!fits(largeSession, count, bytes)) return tooMany(largeSession, "in all; use fewer or shorter filters");
     if (memory.largeSessionBytes >= largeSessionBytesPerBroker)
       return tooMany(smallSession, "while large sessions fill this broker; connect to another one");

@@ -2,9 +2,8 @@
 
 import { type CallContext, ownCall } from "../../../../base/call-context.ts";
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { checkTopicName } from "../../../../base/names.ts";
-import { requireFeature, topicNotFound } from "../../../../base/refusals.ts";
+import { topicNotFound } from "../../../../base/refusals.ts";
 import { checkNotCompanion } from "../../../../base/topics/companion-topic.ts";
 import { abortable } from "../../../../base/waiting.ts";
 import { awaitBrokers } from "../../../../server/routing/await-brokers.ts";
@@ -25,7 +24,7 @@ import { newSources } from "./new-sources.ts";
 
 export async function listMappings({ view, mqtt }: MqttRouting): Promise<MappingTable & { dropsDenied: boolean }> {
   checkReady(view);
-  if (supports(view, features.mqtt)) await mqtt.mappings.catchUp();
+  await mqtt.mappings.catchUp();
   const { version, mappings, defaultPartitions, dropsDenied = false } = mqttOf(view);
   return { version, mappings, defaultPartitions, dropsDenied };
 }
@@ -48,10 +47,7 @@ export async function setMappings(
     checkNotCompanion(topic);
   }
   await mqtt.mappings.catchUp();
-  for (const { filter, levels = [] } of change.mappings.filter(setsLevels)) {
-    checkLevels(filter, levels);
-    requireFeature(view, features.mappingLevels);
-  }
+  for (const { filter, levels = [] } of change.mappings.filter(setsLevels)) checkLevels(filter, levels);
   // A request with a misspelt topic must not create the default topic.
   const missing = topics.find((topic) => topic !== DEFAULT_MQTT_TOPIC && view.topic(topic) === undefined);
   if (missing !== undefined) throw topicNotFound(missing);

@@ -1,7 +1,6 @@
 import { type CallContext, countdown, ownCall } from "../../../../base/call-context.ts";
 import { QuireError } from "../../../../base/errors.ts";
-import { features } from "../../../../base/feature-level.ts";
-import { metadataBehind, metadataNotRead, requireFeature } from "../../../../base/refusals.ts";
+import { metadataBehind, metadataNotRead } from "../../../../base/refusals.ts";
 import type { TopicRequest } from "../../../../core/cluster/view.ts";
 import { awaitView } from "../../../../server/routing/await-view.ts";
 import { checkReady, createTopic } from "../../../../server/routing/topics.ts";
@@ -124,7 +123,6 @@ export class LocalMappings implements Mappings {
   async #catchUp(): Promise<void> {
     const { view, operationsAdmin } = this.#routing;
     checkReady(view);
-    requireFeature(view, features.mqtt);
     const call = this.#call(CATCH_UP_MS_MAX);
     const newest = await this.#routing.mqtt.controllerCalls.metadataIndex({}, call);
     while (operationsAdmin.appliedMetadataIndex() < newest) {

@@ -50,7 +50,7 @@ export interface RetainedCalls {
   readonly page: LeaderCall<PageRequest, PageAnswer>;
   /**
    * Like `page`, for several filters without wildcards. They share the size of one page, and those that do not fit
-   * get an empty one. From feature level 10 on.
+   * get an empty one.
    */
   readonly lookup: LeaderCall<readonly PageRequest[], readonly PageAnswer[]>;
   /** Deletes the messages of a page. */

@@ -1,6 +1,5 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.ts";
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import type { ReplicaSetId } from "../../../../base/ids.ts";
 import { KIB, limits } from "../../../../base/limits.ts";
 import { filterInTurns } from "../../../../base/scheduler/long-lists.ts";
@@ -178,10 +177,7 @@ export class Retained implements RetainedMessages {
     return stored;
   }
 
-  /**
-   * Gives restored messages the offsets of their records, if these are among the given ones of their home. Needs
-   * feature level 10.
-   */
+  /** Gives restored messages the offsets of their records, if these are among the given ones of their home. */
   async locate({ id }: Source, messages: readonly StoredMessage[]): Promise<void> {
     const last = new Map(
       messages.map(({ name, offset, timestampMs }) => [name, { key: keyOf(name), offset, timestampMs }]),
@@ -225,8 +221,7 @@ export class Retained implements RetainedMessages {
 
   async #page({ id }: Source, request: PageRequest): Promise<RetainedPage> {
     const { filter = "#", before } = request;
-    const isLookup =
-      before !== undefined && !hasWildcard(filter) && supports(this.#routing.view, features.largeSessions);
+    const isLookup = before !== undefined && !hasWildcard(filter);
     const { copies, next } = await (isLookup ? this.#lookups.page(id, request) : this.#calls.page(id, request));
     const { records } = this.#routing.mqttBroker;
     return {

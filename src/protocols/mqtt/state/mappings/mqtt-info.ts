@@ -61,7 +61,7 @@ export interface ForgetMappings {
   readonly throughVersion: number;
 }
 
-/** Sets `MqttInfo.dropsDenied`, from feature level 10 on. It must follow `start-mqtt`. Idempotent. */
+/** Sets `MqttInfo.dropsDenied`. It must follow `start-mqtt`. Idempotent. */
 export interface DropDenied {
   readonly kind: "drop-denied-mqtt";
 }

@@ -49,11 +49,11 @@ export interface PendingPublish {
   readonly record: string;
   /** The `Author` whose permission is checked when a will is sent. */
   readonly caller?: unknown;
-  /** Only for a will, from feature level 10 on. */
+  /** Only for a will. */
   readonly device?: Device | undefined;
   /**
    * The timestamp of the connection's last retained message. The coordinator dates this one no earlier, because the
-   * indexer would take it for a late copy. From feature level 11 on.
+   * indexer would take it for a late copy.
    */
   readonly notBeforeMs?: number | undefined;
 }
@@ -117,7 +117,7 @@ export type HostRequest =
       readonly cleanStart: boolean;
       readonly expiryMs: number;
       readonly window: number;
-      /** See `Connection.splitsOverlaps`. From feature level 10 on. */
+      /** See `Connection.splitsOverlaps`. */
       readonly splitsOverlaps?: true;
       readonly will?: Will | undefined;
       /** The latest cluster time at which the host has got the CONNECT. Only the leader reads it. */
@@ -156,9 +156,9 @@ export type HostRequest =
       readonly finished: readonly number[];
       readonly lost: readonly number[];
     }
-  /** `more` has further messages, from feature level 10 on. A refused step may have stored some of its messages. */
+  /** `more` has further messages. A refused step may have stored some of its messages. */
   | ({ readonly kind: "receive"; readonly more?: readonly IncomingMessage[] | undefined } & IncomingMessage)
-  /** A PUBREL. `more` has further ids, from feature level 10 on. */
+  /** A PUBREL. `more` has further ids. */
   | { readonly kind: "release"; readonly packetId: number; readonly more?: readonly number[] | undefined }
   /** Moves claimed shared deliveries into the member's session. */
   | { readonly kind: "adopt"; readonly filter: string; readonly loans: readonly SharedDelivery[] }
@@ -207,7 +207,7 @@ export type LeaderStep =
       readonly matches: readonly Matches[];
       readonly next?: number;
     }
-  /** The fences in the ancestors of a source that a growth has added, oldest first. From feature level 11 on. */
+  /** The fences in the ancestors of a source that a growth has added, oldest first. */
   | { readonly kind: "fences"; readonly source: ReplicaSetId; readonly fences: Cut }
   /** A source has lost its records before an offset. Without one, the source is deleted. */
   | { readonly kind: "trim"; readonly source: ReplicaSetId; readonly before?: number | undefined }
@@ -215,7 +215,7 @@ export type LeaderStep =
   | { readonly kind: "expire"; readonly clientIds: readonly string[] }
   /** Ends the connections of a host that has been silent for the grace period. */
   | { readonly kind: "abandon"; readonly host: string }
-  /** Cancels the wills of the device's earlier connections. From feature level 10 on. */
+  /** Cancels the wills of the device's earlier connections. */
   | { readonly kind: "replace"; readonly newcomer: Newcomer }
   /** Ends a session for an administrator. */
   | { readonly kind: "delete"; readonly clientId: string }
@@ -225,7 +225,7 @@ export type LeaderStep =
   /**
    * Begins a batch, unless it is empty. `receives` adds the messages that steps of the same entry have put into the
    * outbox, whose serials the leader cannot know yet. They are places among the messages of the entry's steps
-   * `receive`, counted from 0. From feature level 10 on.
+   * `receive`, counted from 0.
    */
   | ({ readonly kind: "ship"; readonly receives?: readonly number[] } & OutboxBatch)
   /** Removes entries from the outbox, and ends the batch for `source`. */

@@ -49,7 +49,7 @@ interface Snapshot extends Pick<Ledger, "counts" | "dropped">, Pick<PublishOutbo
   readonly filters: string[];
   readonly tracks: [list: number, source: ReplicaSetId, changes: number, first: number, ends: number[]][];
   readonly positions: Cut;
-  /** From feature level 11 on. */
+  /** Snapshots below feature level 11 lack it. */
   readonly fences?: [ReplicaSetId, Cut][];
   readonly staged: readonly Matches[];
   readonly sessions: SessionRow[];

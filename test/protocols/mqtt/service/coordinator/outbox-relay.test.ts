@@ -35,11 +35,11 @@ test("the wills of a whole fleet find their topics in several turns, and in thei
   assert.ok(turns >= 5, `${turns} turns`);
 });
 
-function setUp(featureLevel: number) {
+function setUp() {
   const clock = new FakeClock();
   const written: Step[] = [];
   const mappings = { targetOf: (name: string) => (name === "unmapped" ? undefined : { id: Number(name) }) };
-  const view = { featureLevel, partitionOf() {} };
+  const view = { partitionOf() {} };
   const relay = new OutboxRelay({
     routing: { clock, view, writer: { limits: {} }, mqtt: { mappings } },
     tables: { outbox: { batches: new Map(), entries: new Map(), producer: { producerId: 1, epoch: 0 } } },
@@ -57,7 +57,7 @@ function setUp(featureLevel: number) {
 }
 
 test("a message joins a batch in its own log entry only if it overtakes no earlier one", () => {
-  const { relay, ship } = setUp(10);
+  const { relay, ship } = setUp();
   assert.deepEqual(ship(["1"], ["2"], ["1"], ["2", mqttLimits.batchBytes], ["2"], ["unmapped"], ["1"]), [
     [1, [0, 2]],
     [2, [1]],
@@ -65,8 +65,4 @@ test("a message joins a batch in its own log entry only if it overtakes no earli
   assert.deepEqual(ship(["1"], ["3"]), [[3, [1]]], "a source has one batch at a time");
   relay.add(7);
   assert.deepEqual(ship(["4"]), [], "an entry has not found its source yet");
-});
-
-test("below feature level 10, a batch has a log entry of its own", () => {
-  assert.deepEqual(setUp(9).ship(["1"]), []);
 });

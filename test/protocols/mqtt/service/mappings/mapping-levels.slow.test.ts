@@ -40,7 +40,7 @@ test("levels put all names of a node into one partition, to which the retained m
     await cluster.retained.awaitMoves();
     assert.deepEqual(await cluster.subscribe(), newer);
 
-    // A client of release 0.3.0 sends the list without the levels.
+    // A list without the levels keeps them.
     const { version } = await mqtt.mappings();
     const kept = await mqtt.setMappings({ version, mappings: [{ filter: "spBv1.0/#", topic: "plant" }] });
     assert.deepEqual([kept.version, kept.mappings[0]?.levels], [version, [2, 4]]);

@@ -63,7 +63,7 @@ export class RestoreDraft {
   }
 
   *#build(pages: readonly string[], { partitions, mappingsVersion = 0 }: RestorePlan): Sliced<void> {
-    // Drafts and large sessions have the same feature level.
+    // Only a log below feature level 10 restores without a draft, and it has no large sessions.
     const subscriptionsMax = mqttLimits.largeSession.subscriptions;
     this.#lost = yield* importRows(this.#tables, pages, partitions, { mappingsVersion, subscriptionsMax });
     yield;

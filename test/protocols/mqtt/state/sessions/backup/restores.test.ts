@@ -205,7 +205,7 @@ test("valid rows in any order name no offset beyond the restored records, and le
   await fc.assert(property, { seed: 1, numRuns: 600 });
 });
 
-test("a restore keeps 1,000 subscriptions of a session as release 0.3.0 does, and all with a draft", () => {
+test("a restore keeps 1,000 subscriptions of a session in a log of release 0.3.0, and all with a draft", () => {
   const subscriptions = Array.from({ length: 1_001 }, (_, at) => ["subscription", `f${at}`, 1, []]);
   const counts = [finish, finishDraft].map((restore) => {
     const tables = new Tables();
