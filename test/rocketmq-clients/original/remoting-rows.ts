@@ -77,8 +77,7 @@ export const REMOTING_ROWS = {
   replies: {
     area: "Replies",
     inQuire:
-      "A reply is not stored, and its requester does not confirm it. Its send succeeds even if nobody waits any more. " +
-      "Below feature level 11, it reaches only a requester at the same broker.",
+      "A reply is not stored, and its requester does not confirm it. Its send succeeds even if nobody waits any more.",
     reason:
       "After RocketMQ's error, the consumer handles the request again, although no attempt can reach the requester.",
     covers: (found) =>

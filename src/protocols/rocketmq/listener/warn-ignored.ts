@@ -1,4 +1,4 @@
-/** Parts of requests that have no effect. Earlier releases accepted them, so they are not refused. */
+/** Parts of requests that have no effect. They are not refused, because programs that send them still work. */
 import type { Logger } from "../../../base/ports.ts";
 import { warnOnce } from "../../../base/warn-once.ts";
 

@@ -5,9 +5,7 @@ import type { Edge } from "../../../api/edge.ts";
 import { decodePageToken, encodePageToken } from "../../../api/page-token.ts";
 import { integer, integerOr, offsetField, oneOf, refuseField, required, topicName } from "../../../api/validate.ts";
 import { type CallContext, maySee } from "../../../base/call-context.ts";
-import { features } from "../../../base/feature-level.ts";
 import { limits } from "../../../base/limits.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import { checkReady } from "../../../server/routing/topics.ts";
 import type * as backup from "../../../wire/generated/messages.ts";
 import type * as messages from "../../../wire/generated/messages.ts";
@@ -76,7 +74,6 @@ export async function exportHalfMessages(
   const at = parsePartition(required(request.partition, "partition"), "partition");
   const capture = offsetField(request.capture, "capture");
   const position = offsetField(request.position, "position");
-  requireFeature(edge.view, features.jobFeatures, "half messages need");
   return await edge.dataPlane.parts.get(LocalHalfMessages).exportPage(at, capture, position);
 }
 
@@ -90,7 +87,6 @@ export async function restoreHalfMessages(
     number: offsetField(request.number, "number"),
     untilMs: integer(request.untilMs, "until_ms", 0, limits.timestampMsMax),
   };
-  requireFeature(edge.view, features.jobFeatures, "half messages need");
   await edge.dataPlane.parts.get(LocalHalfMessages).restorePage(at, write);
   return {};
 }

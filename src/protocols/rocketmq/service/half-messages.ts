@@ -6,9 +6,8 @@
 import { createHash } from "node:crypto";
 import type { CallContext } from "../../../base/call-context.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { features } from "../../../base/feature-level.ts";
 import { checkTopicName } from "../../../base/names.ts";
-import { requireFeature, topicNotFound } from "../../../base/refusals.ts";
+import { topicNotFound } from "../../../base/refusals.ts";
 import { compactionOf } from "../../../base/topics/cleanup.ts";
 import type { TopicInfo } from "../../../core/cluster/view.ts";
 import { checkRecords, encodeBatch, invalidField, sizeLimitsFor } from "../../../server/routing/encode-batch.ts";
@@ -153,7 +152,6 @@ export async function listHalfMessages(
 function findTopic({ view, topicLookup }: RocketmqRouting, topic: string, context: CallContext): Promise<TopicInfo> {
   checkTopicName(topic);
   checkReady(view);
-  requireFeature(view, features.jobFeatures, "half messages need");
   return topicLookup.withNewest(
     [topic],
     context,

@@ -21,7 +21,7 @@ import type { Sender } from "./live-producers.ts";
 import type { RocketmqRouting } from "./rocketmq-routing.ts";
 
 interface HalfRequests {
-  /** For the leader of the partition. Returns the outcome of a repeated message, which release 0.3.0 does not. */
+  /** For the leader of the partition. Returns the outcome of a repeated message. */
   store(request: { readonly message: HalfMessage }): HalfOutcome | null;
   decide(request: HalfDecision): null;
   list(request: HalfSelection): readonly ListedHalfMessage[];

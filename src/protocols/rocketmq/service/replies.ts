@@ -4,7 +4,7 @@
  */
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.ts";
 import { QuireError, toRefusal } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
+import { features } from "../../../base/feature-level.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import { brokersOnly } from "../../../server/routing/needs.ts";
 import type { AskBroker } from "../../../server/routing/peers/peer-call.ts";
@@ -90,9 +90,7 @@ export class Replies {
   /** Returns undefined if no broker knows the request. */
   async find(key: string): Promise<FoundRequest | undefined> {
     const { view } = this.#routing;
-    const others = supports(view, features.remotingReplies)
-      ? view.brokers().filter(({ nodeId }) => nodeId !== view.self && view.isAlive(nodeId))
-      : [];
+    const others = view.brokers().filter(({ nodeId }) => nodeId !== view.self && view.isAlive(nodeId));
     const answers = await Promise.all([
       { nodeId: view.self, known: this.#known(key) },
       ...others.map(async ({ nodeId }) => ({

@@ -41,7 +41,7 @@ export interface HalfMessage {
   /** The sender. Empty without a login. */
   readonly user: string;
   readonly clientId: string;
-  /** Only Remoting producers have one, so it appears from `features.remoting` on. Only its producers are asked. */
+  /** Only Remoting producers have one. Only its producers are asked. */
   readonly producerGroup?: string | undefined;
   /** The sender's name for the topic. */
   readonly sentTo: string;

@@ -82,18 +82,13 @@ test("every kind of call gets its errors as a status", async () => {
   assert.equal(codeOf(await scene.raw({ clientId: "" }).call("Heartbeat", {})), "CLIENT_ID_REQUIRED");
 });
 
-test("a broker that is catching up leaves its clients to the next address, and one with an old feature level names the remedy", async () => {
+test("a broker that is catching up leaves its clients to the next address", async () => {
   await using first = await listenerScene(simple);
   await using second = await listenerScene(simple);
   first.view.ready = false;
   const client = first.raw({ address: `ipv4:${first.address},${second.address}` });
   await client.ok("Heartbeat", {});
   await until(() => first.listener.connections === 0);
-  second.view.featureLevel = 8;
-  assert.match(
-    (await client.call("Heartbeat", {})).status?.message ?? "",
-    /need feature level 9.*quire cluster upgrade/,
-  );
 });
 
 test("the namespace of the header reaches the resources that have none", async () => {

@@ -8,7 +8,6 @@ import { planCluster } from "../../../../src/cli/init/cluster-plan.ts";
 import { settingsText } from "../../../../src/cli/init/file-texts.ts";
 import { avoidTakenPorts, devListeners, servedListeners } from "../../../../src/cli/local/dev-listeners.ts";
 import { chosenListeners } from "../../../../src/cli/options/listener-options.ts";
-import { listenerAdvice } from "../../../../src/cli/status/listener-status.ts";
 import { advertisedBy, resolveAddresses } from "../../../../src/node/addresses.ts";
 import { resolve } from "../../../../src/node/settings.ts";
 import { exposureOf } from "../../../../src/server/config/exposure.ts";
@@ -36,7 +35,7 @@ test("the Remoting port is on by itself, and each broker of a machine advertises
   ]);
 });
 
-test("the checks of addresses, exposure, load balancers and the feature level cover the Remoting port", () => {
+test("the checks of addresses, exposure and load balancers cover the Remoting port", () => {
   assert.throws(() => configOf({ rocketmq: { listen: "127.0.0.1:9876", remotingListen: "127.0.0.1:9876" } }), {
     message: "rocketmq.remotingListen and rocketmq.listen are both port 9876; set different ports",
   });
@@ -48,11 +47,6 @@ test("the checks of addresses, exposure, load balancers and the feature level co
   const config = configOf({ rocketmq: { remotingListen: "0.0.0.0:9876" }, proxy });
   assert.deepEqual(exposureOf(config).addresses, ["0.0.0.0:9876"]);
   assert.deepEqual([balancersOf(config, "remoting"), balancersOf(config, "rocketmq")], [["10.0.0.1"], undefined]);
-  const brokers = [{ nodeId: 1, listeners: { rocketmq: "a:1", remoting: "a:2" } }];
-  assert.match(
-    listenerAdvice({ brokers, featureLevel: 9 }).join(),
-    /^RocketMQ Remoting's clients need feature level 10/,
-  );
 });
 
 test("quire init opens the Remoting port only if asked for it", () => {

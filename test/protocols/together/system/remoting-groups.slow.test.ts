@@ -1,16 +1,13 @@
 /** What operators and other clients see of Remoting groups, on a real broker. */
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import { promisify } from "node:util";
 import kafkajs from "kafkajs";
 import { freePorts } from "../../../../src/tools/local-cluster/free-ports.ts";
 import { serveApi } from "../../../console/api/harness.ts";
-import { releasedVersion } from "../../../support/released-version.ts";
 import { ReusedQuire } from "../../../support/reused-quire.ts";
 import { startTransactionBroker } from "../../../support/transaction-broker.ts";
 import { until, WAIT_MS_MAX } from "../../../support/until.ts";
@@ -96,15 +93,4 @@ test("the commands, the console, the metrics and Kafka's tools show a group, and
   await member.leave();
   await run("group reset GID_Billing --topic orders --to earliest");
   assert.equal(await (await member.join()).offset(0), 0);
-});
-
-const released = releasedVersion("0.3.0");
-test("the commands of release 0.3.0 show a group", { skip: typeof released === "string" && released }, async (t) => {
-  assert.ok(typeof released !== "string");
-  const { address, consumer } = await startWithGroup(t, "billing");
-  await consumer({ group: "Capitals" }).join();
-  const run = async (...words: string[]) =>
-    (await promisify(execFile)(process.execPath, [released.program, "group", ...words, "--brokers", address])).stdout;
-  assert.match(await run("list"), /Capitals +stable.*\nbilling +stable +1 /);
-  assert.match(await run("describe", "billing"), /lag +3 records/);
 });

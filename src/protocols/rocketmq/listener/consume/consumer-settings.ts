@@ -1,7 +1,6 @@
 /** Tells a consumer the settings of its queue groups. */
 
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { QUEUE_NUMBERS } from "../../../../base/queues/queue-setting-rows.ts";
 import type { QueueSettings } from "../../../../base/queues/queue-settings.ts";
 import { mapSome } from "../../../../server/routing/map-some.ts";
@@ -50,14 +49,13 @@ export async function consumerSettings(
   const [retries = DEFAULT_RETRIES] = groups
     .map((settings) => settings ?? DEFAULT_RETRIES)
     .sort((a, b) => a.retryDelayMsMin - b.retryDelayMsMin);
-  // A FIFO client handles the messages of one receive in sequence, so larger batches would idle its threads.
-  const isPaced = !fifo && supports(edge.routing.view, features.pushBatches);
   return {
     backoffPolicy: backoffOf(retries, userAgent?.language === Language.NODE_JS),
     subscription: {
       ...subscription,
       fifo,
-      receiveBatchSize: isPaced ? consumeLimits.pushBatchSizeMax : consumeLimits.pushBatchSize,
+      // A FIFO client handles the messages of one receive in sequence, so larger batches would idle its threads.
+      receiveBatchSize: fifo ? consumeLimits.pushBatchSize : consumeLimits.pushBatchSizeMax,
       longPollingTimeout: protoTimeOf(consumeLimits.pushWaitMs),
     },
   };

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
 import { toQuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import type { Logger, Timer } from "../../../../base/ports.ts";
 import { companionOf, isCompanion, targetOf } from "../../../../base/topics/companion-topic.ts";
 import type { Routing } from "../../../../server/routing/routing.ts";
@@ -18,8 +17,7 @@ export function followTargets({ view, admin, clock, scheduler }: Routing, logger
   let isRunning = false;
   let isStopped = false;
   let retry: Timer | undefined;
-  const isInCharge = (): boolean =>
-    !isStopped && view.ready && view.controller === view.self && supports(view, features.remoting);
+  const isInCharge = (): boolean => !isStopped && view.ready && view.controller === view.self;
 
   async function follow(name: string): Promise<void> {
     const target = view.topic(name);

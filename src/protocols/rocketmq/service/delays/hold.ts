@@ -2,10 +2,9 @@
 
 import { hash } from "node:crypto";
 import { ownCall } from "../../../../base/call-context.ts";
-import { features } from "../../../../base/feature-level.ts";
 import { queueLimits } from "../../../../base/limits.ts";
 import { NO_JOB_OPTIONS } from "../../../../base/queues/job-options.ts";
-import { requireFeature, topicNotFound } from "../../../../base/refusals.ts";
+import { topicNotFound } from "../../../../base/refusals.ts";
 import { companionOf, isCompanionGroup } from "../../../../base/topics/companion-topic.ts";
 import { distributeRecords } from "../../../../server/routing/append.ts";
 import { onTopic } from "../../../../server/routing/needs.ts";
@@ -85,7 +84,6 @@ export async function hold(
     const admitted = call.require([onTopic("write", topic)]);
     if (admitted !== undefined) await admitted;
     const target = (view.ready ? view.topic(topic) : undefined) ?? (await findTopic(routing, topic, call));
-    requireFeature(view, features.remoting, "delays need");
     placed = place(routing, topic, records, partition);
     for (const each of placed) checkFits(routing, target, each);
     const created = routing.companions.ensure(target);
@@ -138,5 +136,3 @@ export async function dueTimeOf(
   const [found] = allAnswered(await askPartitions(routing, [request], ownCall(call.remainingMs, call.signal)));
   return found?.state === "delayed" ? found.job.timeMs : undefined;
 }
-
-/** An older broker would neither move the records nor apply the rules of their target. */

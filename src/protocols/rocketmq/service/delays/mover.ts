@@ -1,6 +1,5 @@
 import { Slots, withSlot } from "../../../../base/algorithms/slots.ts";
 import { type QuireError, toQuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { queueLimits } from "../../../../base/limits.ts";
 import { retryDelayMs } from "../../../../base/retry.ts";
 import { targetOf } from "../../../../base/topics/companion-topic.ts";
@@ -71,7 +70,7 @@ export class Mover {
   }
 
   #offer(dispatcher: Dispatcher): void {
-    if (this.#isStopped || !supports(this.#routing.view, features.remoting)) return;
+    if (this.#isStopped) return;
     let led = this.#led.get(dispatcher);
     if (led === undefined) {
       led = { isBusy: false, failures: 0, isPromoted: false };

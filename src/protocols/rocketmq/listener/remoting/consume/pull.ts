@@ -202,7 +202,7 @@ async function takeMessages({ edge, request, call, peer }: Pull, cursor: QueueCu
   const storeHost = storeHostFor(edge, peer);
   const topicTag = language === CPP ? tagOf(topic) : undefined;
   const hasBrokerProperties = edge.settings.brokerProperties();
-  // Release 0.4.0 has not marked the sources of its retries, so those of other groups are checked here too.
+  // A stored retry may lack the mark of its source, so the retries of other groups are checked here too.
   const checksSources = call.permissions !== undefined && groupOfRetryTopic(topic) !== undefined;
   const { messages } = taken;
   for (let count = 0; count < pullLimits.messages && messages.length < messagesMax; count++) {
