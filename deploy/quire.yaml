@@ -39,10 +39,6 @@ audit:
 # balance:
 #   rebuildAfterMs: 30min
 
-# A broker that is cut off, or whose disk hangs, sends its clients to the others instead of letting them wait.
-clients:
-  failFast: true
-
 # The broker refuses to start if a later change turns TLS or logins off.
 security:
   required: true

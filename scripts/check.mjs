@@ -3,8 +3,8 @@ import { spawnSync } from "node:child_process";
 import { readCommandLine } from "./lib/command-line.ts";
 import { root, start, startTool } from "./lib/project.mjs";
 
-/** Released programs and brokers speak the protocols of these commits. */
-const RELEASES = { "0.1.0": "3cdeabf", "0.2.0": "c0ded637", "0.3.0": "5ad6bde8", "0.4.0": "5ee9a457" };
+/** Release 0.5.0. Its programs and brokers must keep working with this release. */
+const LAST_RELEASE = "92f8b41f";
 const STEPS_AT_ONCE = 2;
 
 /**
@@ -27,9 +27,7 @@ const STEPS = {
   "console-types": () => startTool("tsc", ["--project", "src/console/web"]),
   imports: () => start(process.execPath, ["scripts/lint/main.ts"]),
   protocol: () => startTool("buf", ["lint", "proto"]),
-  ...Object.fromEntries(
-    Object.entries(RELEASES).map(([release, commit]) => [`protocol-of-${release}`, () => checkCompatibility(commit)]),
-  ),
+  "protocol-changes": () => checkProtocolChanges(LAST_RELEASE),
 };
 
 const USAGE =
@@ -68,16 +66,14 @@ async function runStep(name, check) {
 }
 
 /** @param {string} commit */
-async function checkCompatibility(commit) {
+async function checkProtocolChanges(commit) {
   if (git("cat-file", "-e", `${commit}:proto`).status !== 0)
     return { skipped: `needs commit ${commit} in the git history` };
-  // The settings of buf were at the top level until release 0.2.0.
-  const folder = git("cat-file", "-e", `${commit}:proto/buf.yaml`).status === 0 ? ",subdir=proto" : "";
   await startTool("buf", [
     "breaking",
     "proto",
     "--against",
-    `.git#ref=${git("rev-parse", commit).stdout.trim()}${folder}`,
+    `.git#ref=${git("rev-parse", commit).stdout.trim()},subdir=proto`,
   ]);
 }
 

@@ -44,14 +44,6 @@ function brokerTables(): string[] {
   ]);
 }
 
-const formerDefaultsTable = (): string =>
-  table(
-    ["Setting", "Changed in", "Former default", "With the present default"],
-    Object.entries(settings).flatMap(([name, { former, show }]) =>
-      former === undefined ? [] : [[code(name), former.changedIn, code(show(former.value)), former.change]],
-    ),
-  );
-
 export const settingsPage = (): Page =>
   page({ path: "docs/reference/settings.md", title: "Settings" }, [
     "This page lists the settings of [brokers](#broker-settings), [topics](#topic-settings) and " +
@@ -63,10 +55,6 @@ export const settingsPage = (): Page =>
       "contradictory settings are refused, as are files larger than 256 KiB. `quire config` shows each value and " +
       "its source.",
     ...brokerTables(),
-    "## Defaults of earlier releases",
-    "A cluster whose [compatibility](docs/operate/upgrades.md#adopt-the-new-defaults) is older than the release of a " +
-      "change uses the former default.",
-    formerDefaultsTable(),
     "## Topic settings",
     "These are the names in a [cluster file](docs/operate/cluster-file.md). Except for `kafkaConfigs`, the " +
       "TypeScript client uses the same names. `quire topic update --help` lists the corresponding flags. A new " +

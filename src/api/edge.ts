@@ -1,6 +1,5 @@
 import type { QuireError } from "../base/errors.ts";
 import type { Logger } from "../base/ports.ts";
-import type { ClusterCompatibility } from "../base/settings/compatibility.ts";
 import type { DiskLimits } from "../core/cluster/balance/disk-limits.ts";
 import type { CompletenessSurvey } from "../core/cluster/completeness-survey.ts";
 import { shownLeader } from "../core/cluster/shown-leader.ts";
@@ -35,8 +34,6 @@ export interface Edge extends Routing {
   /** Returns the brokers that accept this broker's connections, but do not connect to it. */
   readonly oneWayPeers?: (() => readonly number[]) | undefined;
   readonly diskLimits: DiskLimits;
-  /** This broker's part of the answer to GetCompatibility. */
-  readonly ownDefaults: Pick<ClusterCompatibility, "brokerRelease" | "defaults">;
   readonly connections: LocalConnections;
   readonly load: LocalLoad;
   readonly requestVerification: RequestVerification;

@@ -39,7 +39,6 @@ export interface PublicServerOptions
     | "oneWayPeers"
     | "load"
     | "requestVerification"
-    | "ownDefaults"
     | "diskLimits"
     | "kafkaGroups"
     | "logger"
@@ -91,7 +90,6 @@ export class PublicServer {
       statistics,
       load,
       requestVerification,
-      ownDefaults,
       diskLimits,
       kafkaGroups,
       connections,
@@ -110,7 +108,6 @@ export class PublicServer {
       statistics,
       load,
       requestVerification,
-      ownDefaults,
       diskLimits,
       kafkaGroups,
       connections,

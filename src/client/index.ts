@@ -23,7 +23,6 @@ export type { ClusterLoad, LoadClient, LoadSource } from "../base/load/load-sour
 export type { OnChildFailure } from "../base/queues/flow-link.ts";
 export type { MissedOccurrences, ScheduleHolder, ScheduleOverlap } from "../base/queues/schedule-rules.ts";
 export type { AcksName, CompressionName } from "../base/records/record-batch.ts";
-export type { ChangedDefault, ClusterCompatibility } from "../base/settings/compatibility.ts";
 export type { DisplayName } from "../base/topics/display-name.ts";
 export type { Growth } from "../base/topics/growth.ts";
 export type { PartitionWait } from "../base/topics/partition-wait.ts";

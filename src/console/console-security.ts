@@ -26,6 +26,3 @@ export interface OpenIdSettings {
 }
 
 export const NO_SECURITY: ConsoleSecurity = { authMode: "off", allowPlaintext: false, openMetrics: false };
-
-/** Returns the present value of `jwt.loginParameters`. If it is undefined, that of `OpenIdSettings` applies. */
-export type LoginParameters = (() => Promise<string | undefined>) | undefined;

@@ -5,7 +5,6 @@ import type { ClusterMembership } from "../core/cluster/formation/cluster-member
 import type { BrokerInfo } from "../core/cluster/view.ts";
 import type { GrpcFormationPeers } from "../core/links/grpc-formation-peers.ts";
 import type { PeerClient } from "../core/links/peer-client.ts";
-import type { EffectiveConfig } from "../server/config/effective-config.ts";
 import type { Config } from "../server/config/settings.ts";
 import type { Audit } from "../server/security/audit.ts";
 import type { ListenerAddresses } from "./addresses.ts";
@@ -17,9 +16,7 @@ import type { SharedDurations } from "./record-durations.ts";
 
 /** The objects that all parts of a `BrokerNode` can use. */
 export interface BrokerContext {
-  /** Settings with a former default change while the broker runs: see `EffectiveConfig.config`. */
   readonly config: Config;
-  readonly effective: EffectiveConfig;
   readonly membership: ClusterMembership;
   readonly self: BrokerInfo;
   /** The newest feature level that this broker announces. */

@@ -3,8 +3,6 @@ import { describeDisk } from "../base/cluster/disk-health.ts";
 import { addressFields } from "../base/cluster/listener-addresses.ts";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.ts";
 import { limits } from "../base/limits.ts";
-import type { Logger } from "../base/ports.ts";
-import { isBefore, NEWEST_RELEASE } from "../base/settings/compatibility.ts";
 import { GroupCoordinator } from "../core/broker/groups/group-coordinator.ts";
 import type { QueueCluster } from "../core/broker/queues/queues-port.ts";
 import type { LocalTiers } from "../core/broker/tiers/local-tiers.ts";
@@ -15,12 +13,10 @@ import { LeadershipDrain } from "../core/cluster/leadership-drain.ts";
 import { LocalView } from "../core/cluster/local-view.ts";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.ts";
 import { OwnLeaderships } from "../core/cluster/own-leaderships.ts";
-import type { ClusterView } from "../core/cluster/view.ts";
 import { LinkCalls } from "../core/links/link-calls.ts";
 import { PeerStreams } from "../core/links/peer-streams.ts";
 import type { LogSettings } from "../core/storage/log.ts";
 import type { Protocol } from "../protocols/protocol.ts";
-import type { EffectiveConfig } from "../server/config/effective-config.ts";
 import type { Outcome } from "../server/routing/peer-outcome.ts";
 import { queueCluster } from "../server/routing/queues/queue-cluster.ts";
 import { readableChildren } from "../server/routing/readable-children.ts";
@@ -105,7 +101,6 @@ function createParts(
     (broker === self.nodeId ? disk.space.room : network.diskRoomOf(broker)) === "enough";
 
   const metadata = createMetadata(membership.founding, context.scheduler);
-  followCompatibility(context.effective, metadata);
   const view = createView(context, metadata);
   const rollback: RollbackGuard = new RollbackGuard(context, {
     metadata,
@@ -282,7 +277,6 @@ export class BrokerNode {
     await rollback.start();
     announceDisk(this.#context, view, network);
     this.parts.linkMonitor.start();
-    logCompatibility(view, config.compatibility, logger);
     raiseDataFormat(disk.folder, metadata, logger);
     const addLoggedBrokers = followBrokers(this.#context, this.parts);
     const spec = {
@@ -349,31 +343,4 @@ export class BrokerNode {
       () => replicas.stop(),
     ]);
   }
-}
-
-/** Keeps the defaults in step with the metadata. Call it before other watchers are added, which may read them. */
-function followCompatibility(effective: EffectiveConfig, metadata: MetadataMachine): void {
-  const follow = (): void => effective.follow(metadata.state.sections.featureLevel.compatibility);
-  metadata.watch(follow);
-  follow();
-}
-
-/** Logs the cluster's value once the metadata is current, and each change. The usual case needs no line at a start. */
-function logCompatibility(view: ClusterView, own: string, logger: Logger): void {
-  let logged: string | undefined;
-  view.watch(() => {
-    const { ready, compatibility } = view;
-    if (!ready || compatibility === logged) return;
-    const isChange = logged !== undefined;
-    logged = compatibility;
-    if (own !== "" && own !== compatibility)
-      logger.warn(
-        { compatibility: own, ofCluster: compatibility },
-        "the setting compatibility differs from the value of the cluster; " +
-          "give all brokers the same setting, or remove it and use quire cluster compatibility",
-      );
-    else if (isBefore(compatibility, NEWEST_RELEASE))
-      logger.info({ compatibility }, "using the defaults of an earlier release; see quire cluster compatibility");
-    else if (isChange) logger.info({ compatibility }, "using the defaults of this release");
-  });
 }

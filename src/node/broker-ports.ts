@@ -27,7 +27,7 @@ export interface BrokerPorts {
   readonly random: Random;
   readonly files: Files;
   /** Absent in the simulation, whose data folders never count as moved. */
-  readonly folderMark?: (path: string) => Promise<FolderMark>;
+  readonly folderMark?: ((path: string) => Promise<FolderMark>) | undefined;
   readonly openStore: OpenStore;
   /** Called if `tiering.store` is set. Absent in a test cluster without a store. */
   readonly openTierStore?: ((config: Config, user: TierStoreUser) => TierStore) | undefined;

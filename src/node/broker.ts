@@ -16,7 +16,6 @@ import type { Files } from "../core/storage/files.ts";
 import { readIdentity } from "../core/storage/identity.ts";
 import { protocols } from "../installed/broker.ts";
 import type { Protocol } from "../protocols/protocol.ts";
-import { EffectiveConfig } from "../server/config/effective-config.ts";
 import { exposureOf } from "../server/config/exposure.ts";
 import { machineBrokers } from "../server/config/machine-brokers.ts";
 import type { Config } from "../server/config/settings.ts";
@@ -73,11 +72,10 @@ const PEER_GRACE_MS = 500;
  *   the disk fails
  */
 export function startBroker(config: Config, options: StartOptions = {}): Promise<RunningBroker> {
-  const effective = new EffectiveConfig(config);
   const { logger = silentLogger, ports = systemPorts, metrics = noOpMetrics } = options;
   return ReopeningBroker.start(
     {
-      startRun: (run) => startRun(effective, { ...options, ...run }),
+      startRun: (run) => startRun(config, { ...options, ...run }),
       hungAfterMs: config.disk.hungAfterMs,
       clock: ports.clock,
       logger,
@@ -86,8 +84,7 @@ export function startBroker(config: Config, options: StartOptions = {}): Promise
   );
 }
 
-async function startRun(effective: EffectiveConfig, options: StartOptions & RunOptions): Promise<BrokerRun> {
-  const { config } = effective;
+async function startRun(config: Config, options: StartOptions & RunOptions): Promise<BrokerRun> {
   const { logger = silentLogger, httpAddress = "", ports = systemPorts, signal, former } = options;
   const { featureLevel = NEWEST_FEATURE_LEVEL } = options;
   const { clock, random } = ports;
@@ -128,7 +125,6 @@ async function startRun(effective: EffectiveConfig, options: StartOptions & RunO
       featureLevel,
       peers: addresses.founders,
       join: config.join,
-      compatibility: config.compatibility,
       foundingObstacle: await foundingObstacle(config, ports.files),
       listenMs,
       store: disk.membership,
@@ -172,7 +168,6 @@ async function startRun(effective: EffectiveConfig, options: StartOptions & RunO
       durations,
       audit,
       config,
-      effective,
       membership,
       self,
       featureLevel,

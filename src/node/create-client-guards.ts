@@ -30,7 +30,6 @@ export function createClientGuards(context: BrokerContext, routing: Routing): Cl
     catchUp,
     administrators: config.auth.administrators,
     audit,
-    waivers: routing.waivers,
   });
   const lane = routing.scheduler.background("connections");
   const { scheduler, traffic } = routing;

@@ -6,7 +6,6 @@ import { limits } from "../base/limits.ts";
 import { isAvoided } from "../core/cluster/is-avoided.ts";
 import { ForwardedCalls } from "../core/links/forwarded-calls.ts";
 import type { PeerStreams } from "../core/links/peer-streams.ts";
-import { changedDefaults } from "../server/config/effective-config.ts";
 import type { ClientGuards } from "../server/listener/client-guards.ts";
 import { auditChanges } from "../server/listener/grpc/audit-changes.ts";
 import { authenticate } from "../server/listener/grpc/authenticate.ts";
@@ -68,7 +67,6 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
     oneWayPeers: statistics.oneWayPeers,
     requestVerification: parts.verification.request,
     diskLimits: diskLimitsOf(config),
-    ownDefaults: { brokerRelease: config.compatibility, defaults: changedDefaults(config) },
     kafkaGroups: parts.protocols.only("kafkaGroups"),
     logger: logger.child({ part: "rpc" }),
     audit,

@@ -68,7 +68,6 @@ export function createControlPlane(
     isHeld,
     takeAwaited: () => replicas.takeAwaited(),
     logSettings: logSettingsOf(topicDefaults),
-    limitsSegmentAge: () => config.retention.limitsSegmentAge,
     clock,
     scheduler: context.scheduler,
     logger: logger.child({ part: "reconciler" }),
@@ -92,7 +91,6 @@ export function createControlPlane(
     topicDefaults,
     hasStore: config.tiering.store !== "",
     localRetentionMs: config.topics.localRetentionMs,
-    compatibility: config.compatibility,
     random,
   });
   const measure = async (statistics: Statistics): Promise<Sizes> => {

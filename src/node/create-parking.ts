@@ -35,7 +35,6 @@ export function createParking(context: BrokerContext, parts: Parts): BrokerParki
     replicas,
     peers: parts.routing.peers,
     queues: () => metadata.state.sections.queues,
-    settingsKey: () => String(config.retention.limitsSegmentAge),
     clock: context.ports.clock,
     time: disk.time,
     lane: context.scheduler.background("parking"),
@@ -46,12 +45,7 @@ export function createParking(context: BrokerContext, parts: Parts): BrokerParki
     ...shared,
     dataPlane: parts.dataPlane,
     targetOf: (id) => metadata.state.targetOf(id),
-    settings: {
-      get openReplicasMax() {
-        return config.parking.openReplicasMax;
-      },
-      idleMs: config.parking.idleMs,
-    },
+    settings: config.parking,
   });
   const unparker = new Unparker({
     ...shared,

@@ -14,7 +14,6 @@ import type { RunningProtocol } from "../protocols/protocol.ts";
 import { StuckClients } from "../server/observe/stuck-clients.ts";
 import { createRouting } from "../server/routing/create-routing.ts";
 import type { Routing } from "../server/routing/routing.ts";
-import { RuleWaivers } from "../server/security/rule-waivers.ts";
 import type { BrokerContext } from "./broker-context.ts";
 import type { ControlPlane } from "./create-control-plane.ts";
 
@@ -63,7 +62,6 @@ export function createRequestRouting(
       audit,
       toDeleteTopic: (topic) => parts.protocols().flatMap((protocol) => protocol.toDeleteTopic?.(topic) ?? []),
       stuckClients: new StuckClients(clock, logger.child({ part: "clients" })),
-      waivers: new RuleWaivers(audit, logger.child({ part: "rules" }), config.auth),
     },
     {
       connect: (broker, context) => new GrpcRemoteBroker(calls, broker, context),

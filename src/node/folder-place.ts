@@ -35,7 +35,10 @@ interface NotedPlace extends Place {
 
 interface PlaceOptions {
   readonly config: Config;
-  readonly ports: { readonly files: Files; readonly folderMark?: (path: string) => Promise<FolderMark> };
+  readonly ports: {
+    readonly files: Files;
+    readonly folderMark?: ((path: string) => Promise<FolderMark>) | undefined;
+  };
   readonly folder: DataFolder;
   readonly founding: FoundingRecord;
   readonly self: BrokerInfo;
@@ -69,16 +72,9 @@ export async function notePlace(options: PlaceOptions): Promise<FolderPlace | un
     folder.store.put(KEY, Buffer.from(JSON.stringify({ ...place, hasMoved } satisfies NotedPlace)));
   const noted = await folder.store.get(KEY);
   const hasMoved =
-    config.tiering.detectCopies &&
-    (noted === undefined ? await seemsMoved(place, options) : differs(place, JSON.parse(noted.toString())));
+    noted === undefined ? await seemsMoved(place, options) : differs(place, JSON.parse(noted.toString()));
   await note(hasMoved);
-  return {
-    // The default of the setting is known only when the cluster metadata is current.
-    get hasMoved() {
-      return hasMoved && config.tiering.detectCopies;
-    },
-    settle: () => note(false),
-  };
+  return { hasMoved, settle: () => note(false) };
 }
 
 function differs(place: Place, noted: NotedPlace): boolean {

@@ -114,7 +114,6 @@ export async function startEdge(
   });
   const server = new PublicServer({
     requestVerification: async () => [],
-    ownDefaults: { brokerRelease: "", defaults: [] },
     methods,
     routing,
     connections,

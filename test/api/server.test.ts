@@ -80,7 +80,6 @@ test("an address in use is refused with the name of the setting", async (context
     ...shared,
     load: { report: async () => [] },
     requestVerification: async () => [],
-    ownDefaults: { brokerRelease: "", defaults: [] },
     diskLimits: { percentMax: 85, reserveBytes: 0 },
     listen: server.address,
     createServer,

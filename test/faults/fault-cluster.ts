@@ -210,8 +210,6 @@ export class FaultCluster {
           "json",
           "--disk-reserve-bytes",
           String(RESERVE_BYTES),
-          "--clients-fail-fast",
-          "true",
           "--http-listen",
           at(HTTP_PORT),
         ],

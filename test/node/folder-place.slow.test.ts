@@ -65,9 +65,9 @@ function starts(dataFolder: string) {
     get: async (key: string) => values.get(key),
     put: async (key: string, value: Buffer) => void values.set(key, value),
   };
-  return async ({ logs = dataFolder, peerAddress = "a:2", clusterId = "c", detects = true } = {}) => {
+  return async ({ logs = dataFolder, peerAddress = "a:2", clusterId = "c" } = {}) => {
     const { config } = resolve({
-      flags: { "data-folder": dataFolder, "tiering-store": "/store", "tiering-detect-copies": detects },
+      flags: { "data-folder": dataFolder, "tiering-store": "/store" },
     });
     const self = { nodeId: 1, incarnation: "i", address: "a:1", peerAddress };
     const founding = { clusterId, founders: [{ ...self, peerAddress: "a:2" }] };
@@ -76,14 +76,12 @@ function starts(dataFolder: string) {
   };
 }
 
-test("a restart and a recovery are no move, and another folder or address is one until the setting accepts it", async (t) => {
+test("a restart and a recovery are no move, and another folder or address is one at every later start", async (t) => {
   const [start, logs] = [starts(newFolder(t)), newFolder(t)];
   assert.deepEqual([await start(), await start()], [false, false]);
-  assert.deepEqual(
-    [await start({ logs }), await start({ logs }), await start({ logs, detects: false }), await start({ logs })],
-    [true, true, false, false],
-  );
-  assert.deepEqual([await start({ logs, peerAddress: "b:2" }), await start({ clusterId: "recovered" })], [true, false]);
+  assert.deepEqual([await start({ logs }), await start({ logs })], [true, true]);
+  const recovered = { logs, clusterId: "recovered" };
+  assert.deepEqual([await start(recovered), await start({ ...recovered, peerAddress: "b:2" })], [false, true]);
 });
 
 test("a folder of release 0.3.0 has moved if it is younger than its content, or at another address", async (t) => {

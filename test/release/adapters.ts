@@ -64,8 +64,7 @@ export function inProcessClusters(processes: Starter): Starter {
       const { brokers = 3, amqp, mqtt, rocketmq, remoting, flags = [] } = options;
       if (!remoting && (brokers === 1 || !(amqp || mqtt || rocketmq))) return await processes.start(options);
       const { InProcessCluster, STEADY_LEADERS } = await import("../support/in-process-cluster.ts");
-      const compatibility = ["--compatibility", process.env["QUIRE_COMPATIBILITY"] ?? ""];
-      return await InProcessCluster.start({ ...options, flags: [...compatibility, ...STEADY_LEADERS, ...flags] });
+      return await InProcessCluster.start({ ...options, flags: [...STEADY_LEADERS, ...flags] });
     },
   };
 }

@@ -9,7 +9,6 @@ import { run } from "node:test";
 import { inspect } from "node:util";
 import { RELEASES, type Release, releasedVersion } from "../support/released-version.ts";
 import { withoutCloud } from "../support/without-cloud.ts";
-import { changedDefaults, compatibilityOf } from "./compare-defaults.ts";
 import { INTENDED_CHANGES } from "./intended-changes.ts";
 import { addRelease, linkDevelopmentDependencies } from "./released-project.ts";
 import { LEFT_OUT, RELEASED_TESTS } from "./released-tests.ts";
@@ -30,8 +29,7 @@ export async function runReleases(project: string, parts: readonly string[]): Pr
     const tests = RELEASED_TESTS[release].filter(
       (test) => parts.length === 0 || parts.some((part) => `${release}/${test}`.includes(part)),
     );
-    const comparesDefaults = parts.length === 0 || parts.some((part) => `${release}/defaults`.includes(part));
-    if (tests.length === 0 && !comparesDefaults) continue;
+    if (tests.length === 0) continue;
     const built = releasedVersion(release);
     if (typeof built === "string") {
       console.log(`skipped: release ${release} ${built}`);
@@ -39,15 +37,6 @@ export async function runReleases(project: string, parts: readonly string[]): Pr
       continue;
     }
     console.log(`release ${release}: ${tests.length} files`);
-    if (comparesDefaults) {
-      const today = join(project, "node_modules/quiremq/dist/package/quire.js");
-      const changed = changedDefaults(release, { released: built.program, today });
-      for (const line of changed) console.log(`✖ ${release} defaults: ${line}`);
-      counts[changed.length === 0 ? "passed" : "failed"] += 1;
-    }
-    if (tests.length === 0) continue;
-    // As in a cluster that was upgraded from this release.
-    process.env["QUIRE_COMPATIBILITY"] = compatibilityOf(release);
     // The tests read files of their release from the working directory.
     process.chdir(addRelease(project, release, built));
     if (tests.some((test) => test.includes("system/examples"))) counts[examplesCompile() ? "passed" : "failed"] += 1;

@@ -35,7 +35,6 @@ export class FakeView implements ClusterView {
   controller: NodeId | undefined;
   ready = true;
   featureLevel = OLDEST_FEATURE_LEVEL;
-  compatibility = "0.5";
   version = 1;
   readonly access = new FakeAccess();
   readonly #protocols = new ProtocolSections(installedSections);

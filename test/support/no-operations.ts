@@ -13,7 +13,6 @@ export const noOperationsAdmin: OperationsAdmin = {
   throttleMoves: refuse,
   setBrokerState: refuse,
   checkRemoval: refuse,
-  setCompatibility: refuse,
   balanceNotes: refuse,
   changeBalanceNotes: refuse,
   newestGroupVersion: refuse,

@@ -156,8 +156,6 @@ const adminExamples: Example[] = [
   ["OperationsService.CancelMoves", { all: true }, ["alter cluster"]],
   ["OperationsService.ThrottleMoves", {}, ["alter cluster"]],
   ["OperationsService.StartVerification", { nodeIds: [99] }, ["alter cluster"]],
-  ["OperationsService.GetCompatibility", {}, ["describe cluster"]],
-  ["OperationsService.SetCompatibility", { release: "0.5" }, ["alter cluster"]],
   ["OperationsService.DescribeStore", {}, ["alter cluster"]],
   ["OperationsService.TakeOverStore", {}, ["alter cluster"]],
   ["OperationsService.AttachTopic", { topicId: "id" }, ["alter cluster"]],

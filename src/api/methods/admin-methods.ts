@@ -4,7 +4,6 @@ import { adminService, clusterService, operationsService } from "../../wire/serv
 import * as admin from "../admin-service.ts";
 import { getClusterDescription, getMetadata, watchMetadata } from "../cluster-service.ts";
 import { ADMIN_MS, LOOKUP_MS, type MethodRow, onlyFor, serverStream, unary } from "../method-row.ts";
-import { getCompatibility, setCompatibility } from "../operations/compatibility.ts";
 import * as operations from "../operations/operations-service.ts";
 import { planMoves } from "../operations/plan-moves.ts";
 import * as store from "../operations/store-calls.ts";
@@ -169,18 +168,5 @@ export const operationsMethods: readonly MethodRow[] = onlyFor("clients", [
     needs: altersCluster,
     change: whole,
     handle: async (edge, { nodeIds }, context) => ({ brokers: await edge.requestVerification(nodeIds, context) }),
-  }),
-  unary(operationsService.GetCompatibility, {
-    deadlineMs: ADMIN_MS,
-    writes: false,
-    needs: describesCluster,
-    handle: async (edge) => getCompatibility(edge),
-  }),
-  unary(operationsService.SetCompatibility, {
-    deadlineMs: ADMIN_MS,
-    writes: true,
-    needs: altersCluster,
-    change: whole,
-    handle: setCompatibility,
   }),
 ]);

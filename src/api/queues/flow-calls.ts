@@ -1,6 +1,5 @@
 /** The RPCs that read flows. */
 
-import { waivable } from "../../base/access/access.ts";
 import { checkPermissions } from "../../base/access/check-permissions.ts";
 import type { CallContext } from "../../base/call-context.ts";
 import { features } from "../../base/feature-level.ts";
@@ -51,7 +50,7 @@ export async function getChildren(
   if (context.permissions !== undefined)
     checkPermissions(
       context.permissions,
-      [...sources].map((topic) => waivable(onTopic("read", topic))),
+      [...sources].map((topic) => onTopic("read", topic)),
     );
   const parents = pages.map((page) => ({
     childCount: page.count,

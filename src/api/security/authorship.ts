@@ -60,7 +60,7 @@ export function authorshipField(
       formerRules: (formerRules ?? []).map(({ principal: _principal, ...rule }) => rule),
     };
   });
-  return { authorship: { authors: messages, isImplied, isSuspended: !authorRights.works(authors, needed) } };
+  return { authorship: { authors: messages, isImplied, isSuspended: !authorRights.allows(authors, needed) } };
 }
 
 /**

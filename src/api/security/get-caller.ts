@@ -4,7 +4,7 @@ import type { Empty, Init } from "../../wire/messages/messages.ts";
 import type { Edge } from "../edge.ts";
 
 export async function getCaller(
-  { view, waivers }: Edge,
+  { view }: Edge,
   _request: Empty,
   { caller, permissions }: CallContext,
 ): Promise<Init<GetCallerResponse>> {
@@ -15,6 +15,5 @@ export async function getCaller(
     credential,
     unrestricted: permissions === undefined,
     rules: permissions?.rules ?? [],
-    waivesRules: waivers?.areOn === true,
   };
 }

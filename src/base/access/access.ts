@@ -78,17 +78,11 @@ export interface Permission {
    * it. Not for the resource `mqtt`.
    */
   readonly isImplied?: true;
-  /**
-   * Present if the call needed no such permission in release 0.3.0. With `auth.strictRules: false`, only a denial
-   * refuses it.
-   */
-  readonly isWaivable?: true;
   /** Present if each record is checked against its own source, so that the other sources of its topic do not count. */
   readonly isByRecord?: true;
 }
 
 export const implied = (permission: Permission): Permission => ({ ...permission, isImplied: true });
-export const waivable = (permission: Permission): Permission => ({ ...permission, isWaivable: true });
 
 /** The rules of a user, in one list for each principal. A list stays the same object until its rules change. */
 export type RuleLists = readonly (readonly AccessRule[])[];
@@ -99,10 +93,7 @@ export interface Permissions {
   readonly rules: readonly AccessRule[];
   readonly ruleLists: RuleLists;
   allows(permission: Permission): boolean;
-  /**
-   * Returns PERMISSION_DENIED for the first permission that the user lacks, and records it in the audit log. Unlike
-   * `allows`, it applies waivers.
-   */
+  /** Returns PERMISSION_DENIED for the first permission that the user lacks, and records it in the audit log. */
   refusal(needed: readonly Permission[]): QuireError | undefined;
   /**
    * Calls `changed` after each change of the user's rules or roles, until the call ends or the returned function is

@@ -7,7 +7,6 @@ import { shown } from "../shown.ts";
 import { formatBytes, formatDuration } from "../text/exact-units.ts";
 import { durationAmbiguity, lenient, numberAmbiguity } from "../text/parse-units.ts";
 import { describeBounds, isWithin, type NumberBounds } from "../topics/number-bounds.ts";
-import type { FormerDefault } from "./compatibility.ts";
 
 /** Describes a setting and parses its values. `T` is the type of a parsed value. */
 export interface Setting<T> {
@@ -16,8 +15,6 @@ export interface Setting<T> {
   readonly default: T;
   /** The description in the help texts. */
   readonly doc: string;
-  /** Present if earlier releases behave differently. */
-  readonly former?: FormerDefault<T>;
   /**
    * Returns the parsed value, or a problem that completes an error message after the word `which`:
    * `is outside 1 to 10`. A `doubt` completes a warning likewise.

@@ -85,7 +85,6 @@ const clusterCommands: Commands = {
   status: async () => (await import("../commands/cluster-status.ts")).clusterStatusCommand,
   rebalance: async () => (await import("../commands/cluster-rebalance.ts")).clusterRebalanceCommand,
   upgrade: async () => (await import("../commands/cluster-upgrade.ts")).clusterUpgradeCommand,
-  compatibility: async () => (await import("../commands/cluster-compatibility.ts")).clusterCompatibilityCommand,
 };
 
 const brokerCommands: Commands = {

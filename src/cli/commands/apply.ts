@@ -1,6 +1,5 @@
 import { command } from "../command-line/command.ts";
 import { ExitCode } from "../command-line/exit-codes.ts";
-import { behavesAsBefore } from "../options/compatibility.ts";
 import { connectionOptions, withQuire } from "../options/connection.ts";
 import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.ts";
 import { planJson, planLines } from "../output/cluster-plan-text.ts";
@@ -44,7 +43,7 @@ export const applyCommand = command({
     const { planChanges } = await import("../../tools/cluster-file/plan-changes.ts");
     const { checkPlan } = await import("../../tools/cluster-file/apply-plan.ts");
     const { stateKinds } = await import("../../installed/state-kinds.ts");
-    const file = readClusterFile(args.file, stateKinds, { readsNullAsText: behavesAsBefore("0.4") });
+    const file = readClusterFile(args.file, stateKinds);
     await withQuire(args, async (quire) => {
       const plan = await planChanges(quire, file, { prunes: args.prune, environment: process.env });
       if (plan.warning !== undefined && !args.json) printMessage(`quire: ${plan.warning}`);

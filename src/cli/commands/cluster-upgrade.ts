@@ -25,8 +25,7 @@ export const clusterUpgradeCommand = command({
         before === featureLevel
           ? `Nothing to upgrade: the cluster uses feature level ${featureLevel}, ` +
               "the newest that its controller supports."
-          : `The upgrade is finished: the cluster uses feature level ${featureLevel} instead of ${before}. ` +
-              "It keeps its defaults; `quire cluster compatibility` shows what newer ones would change.",
+          : `The upgrade is finished: the cluster uses feature level ${featureLevel} instead of ${before}.`,
       ),
     );
   },

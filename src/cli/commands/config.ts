@@ -1,4 +1,3 @@
-import { existsSync } from "node:fs";
 import { settingNames, show } from "../../node/settings.ts";
 import { settingValue } from "../../server/config/resolve.ts";
 import { variableOf } from "../../server/config/settings.ts";
@@ -7,10 +6,6 @@ import { missingNodeOptions } from "../machine/fit-heap.ts";
 import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.ts";
 import { jsonOption } from "../options/shared-options.ts";
 import { print, printJson, printMessage, table } from "../output/print.ts";
-
-const STORED_DEFAULTS =
-  "A cluster that was upgraded keeps the defaults of its earlier release, which this list does not show.\n" +
-  "To see them: quire cluster compatibility";
 
 export const configCommand = command({
   usage: "config",
@@ -52,7 +47,6 @@ export const configCommand = command({
           settingNames.map((name) => [name, show(config, name) || "-", origins[name] ?? ""]),
         ),
       );
-      if (config.compatibility === "" && existsSync(config.dataFolder)) printMessage(STORED_DEFAULTS);
     }
   },
 });

@@ -14,7 +14,6 @@ import { interruption, onStopSignal, surviveClosedOutput } from "../command-line
 import { endedOrAborted } from "../live/ended-or-aborted.ts";
 import { sideConnection, withSide } from "../mirror/mirror-connection.ts";
 import { runMirror } from "../mirror/run-mirror.ts";
-import { behavesAsBefore } from "../options/compatibility.ts";
 import { timeoutMs } from "../options/connection.ts";
 import { durationOf } from "../options/unit-options.ts";
 import { printMessage } from "../output/print.ts";
@@ -158,8 +157,7 @@ export const mirrorCommand = command({
     const fromKafka = async (): Promise<void> => {
       const { withKafkaSource } = await loadKafkaSource();
       const listeners = targetKafka === undefined ? undefined : { ...to.cluster, brokers: splitAddresses(targetKafka) };
-      const { "source-sasl": mechanism, "drop-job-options": isAllowed } = args;
-      const dropsJobOptions = isAllowed || behavesAsBefore("0.4");
+      const { "source-sasl": mechanism, "drop-job-options": dropsJobOptions } = args;
       const sides = {
         source: from.cluster,
         mechanism,

@@ -28,6 +28,8 @@ export const serverCommand = command({
     ...brokerSettingOptions,
     // A supervisor passes it to its brokers. Another parent would not answer their messages.
     supervised: { type: "boolean", hidden: true },
+    // `quire dev` passes it. A copy of its folder has its own store, so the broker does not look for copies.
+    "store-in-folder": { type: "boolean", hidden: true },
   },
   examples: [
     ["$0 server", "a cluster of one broker at 127.0.0.1:9701"],
@@ -84,7 +86,11 @@ async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise
     import("../../node/broker-ports.ts"),
   ]);
   try {
-    const ports = { ...systemPorts, ...(isSupervised && supervisorPorts()) };
+    const ports = {
+      ...systemPorts,
+      ...(isSupervised && supervisorPorts()),
+      ...(args["store-in-folder"] === true && { folderMark: undefined }),
+    };
     const options = { logger, ports, metrics: server.metrics, httpAddress: server.address, signal: stop.signal };
     const broker = await startBroker(config, options).catch((thrown: unknown) => {
       // It is not an error if the broker was stopped while it started.

@@ -2,10 +2,9 @@
 
 import { splitAddresses } from "../../base/broker-address.ts";
 import { toQuireError } from "../../base/errors.ts";
-import { defaultsBetween } from "../../base/settings/compatibility.ts";
 import { printable } from "../../base/text/fit-text.ts";
 import { plural } from "../../base/text/format.ts";
-import type { ClusterCompatibility, ClusterDescription, ClusterStatus, Problem, Quire } from "../../client/index.ts";
+import type { ClusterDescription, ClusterStatus, Problem, Quire } from "../../client/index.ts";
 import type { Config } from "../../server/config/settings.ts";
 import { IF_DOUBT_HALTS } from "../../tools/doctor/check-quorums.ts";
 import type { ClusterReport } from "../../tools/doctor/examine.ts";
@@ -90,25 +89,8 @@ export async function clusterReport(quire: Quire, config: Pick<Config, "peers">)
         remedy: "Run this command again. If the brokers are overloaded, give it a longer --timeout.",
       }),
     );
-  // Brokers of earlier releases do not know the request.
-  findings.push(...(await quire.admin.compatibility().then(defaultsFindings, () => [])));
   const topics = leaderlessPartitions > 0 ? await quire.topics().catch(() => []) : [];
   return { findings, brokers, leaderless: leaderlessSets(status, topics, config.peers.length) };
-}
-
-/** Names the safer defaults that an older compatibility keeps from the broker. A value that is set is a decision. */
-function defaultsFindings({ release, brokerRelease, newestRelease, defaults }: ClusterCompatibility): Finding[] {
-  const used = brokerRelease || release;
-  const safer = defaultsBetween(defaults, used, newestRelease).filter(({ isSafer, isSet }) => isSafer && !isSet);
-  if (safer.length === 0) return [];
-  const names = safer.map(({ setting }) => setting).join(", ");
-  return [
-    warning("settings", `compatibility is ${used}, so the safer defaults of ${names} are not in effect`, {
-      meaning: `The broker behaves like release ${used}, so that its programs keep working.`,
-      remedy: "Check what a newer value would change for your programs. Then raise it, or set these settings.",
-      command: "quire cluster compatibility",
-    }),
-  ];
 }
 
 function replicasFinding(status: ClusterStatus): Finding {

@@ -70,10 +70,6 @@ audit:
 # The replicas of a broker that is down for this long are rebuilt on a spare machine: the same on all brokers.
 ${rebuildSection(rebuildAfterMs)}
 
-# A broker that is cut off, or whose disk hangs, sends its clients to the others instead of letting them wait.
-clients:
-  failFast: true
-
 # The broker refuses to start if a later change turns TLS or logins off.
 security:
   required: true

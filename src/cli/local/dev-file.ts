@@ -4,7 +4,6 @@ import { stateKinds } from "../../installed/state-kinds.ts";
 import { checkPlan } from "../../tools/cluster-file/apply-plan.ts";
 import { type ClusterFile, readClusterFile } from "../../tools/cluster-file/cluster-file.ts";
 import { planChanges } from "../../tools/cluster-file/plan-changes.ts";
-import { behavesAsBefore } from "../options/compatibility.ts";
 import { planLines } from "../output/cluster-plan-text.ts";
 import { printMessage } from "../output/print.ts";
 
@@ -14,7 +13,7 @@ import { printMessage } from "../output/print.ts";
  * @throws QuireError INVALID_FIELD
  */
 export function devFile(path: string): (brokers: readonly string[], signal: AbortSignal) => Promise<void> {
-  const file = readClusterFile(path, stateKinds, { readsNullAsText: behavesAsBefore("0.4") });
+  const file = readClusterFile(path, stateKinds);
   return async (brokers, signal) => {
     const quire = await connect({ brokers, signal });
     try {

@@ -25,13 +25,11 @@ export function prepareDevTiers(
   if (isTiered && !chosen) mkdirSync(own, { recursive: true });
   const store = chosen || (existsSync(own) ? own : "");
   const quick = QUICK.filter(([name]) => isTiered && !(variableOf(name) in environment));
-  // A copy of the folder has its own store.
-  const detection = store === own ? [`--${flagOf("tiering.detectCopies")}=false`] : [];
   return {
     store,
     flags: [
       `--${flagOf("tiering.store")}=${store}`,
-      ...detection,
+      ...(store === own ? ["--store-in-folder"] : []),
       ...quick.map(([name, value]) => `--${flagOf(name)}=${value}`),
     ],
   };

@@ -61,7 +61,6 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
     notLive: broker?.notLive,
     address: broker?.address ?? "",
     nodeId: broker?.nodeId,
-    loginParameters: broker?.config.jwt.loginParameters,
   });
   try {
     const server = await BrokerConsole.start({

@@ -5,9 +5,10 @@ import { QuireError } from "../../base/errors.ts";
 import { autoProcesses } from "../../node/auto-processes.ts";
 import { resolve, settingNames, settings, show } from "../../node/settings.ts";
 import { machineBrokers } from "../../server/config/machine-brokers.ts";
+import { REMOVED_SETTINGS } from "../../server/config/removed-settings.ts";
 import { flagOf, type Resolved } from "../../server/config/settings.ts";
 
-export const brokerSettingOptions: Readonly<Record<string, Options>> = Object.fromEntries(
+const settingOptions: Readonly<Record<string, Options>> = Object.fromEntries(
   Object.entries(settings).map(([name, setting]) => {
     const { doc, accepts } = setting;
     const byDefault = setting.show(setting.default);
@@ -22,6 +23,12 @@ export const brokerSettingOptions: Readonly<Record<string, Options>> = Object.fr
     ];
   }),
 );
+
+/** Removed settings pass the parser, so that `resolve` can explain them. */
+export const brokerSettingOptions: Readonly<Record<string, Options>> = {
+  ...settingOptions,
+  ...Object.fromEntries(REMOVED_SETTINGS.map((name) => [flagOf(name), { type: "string", hidden: true }])),
+};
 
 export const settingsFileOption = {
   config: {
@@ -82,7 +89,7 @@ async function resolveGiven(
   environment: NodeJS.ProcessEnv,
 ): Promise<Resolved> {
   const name = settingsFileName(args, environment);
-  const flags = Object.fromEntries(settingNames.map((setting) => [flagOf(setting), args[flagOf(setting)]]));
+  const flags = Object.fromEntries(Object.keys(brokerSettingOptions).map((flag) => [flag, args[flag]]));
   if (name === undefined) return resolve({ environment, flags, autoProcesses });
   if (name === "")
     throw new QuireError(

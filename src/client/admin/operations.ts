@@ -6,7 +6,6 @@ import { limits as bounds } from "../../base/limits.ts";
 import type { Clock } from "../../base/ports.ts";
 import { featureRefusal } from "../../base/refusals.ts";
 import { Backoff } from "../../base/retry.ts";
-import type { ClusterCompatibility } from "../../base/settings/compatibility.ts";
 import { shown } from "../../base/shown.ts";
 import { pause } from "../../base/waiting.ts";
 import type { PartitionTargetMessage, PlanMovesRequest } from "../../wire/generated/messages.ts";
@@ -293,23 +292,6 @@ export class Operations {
     };
     await this.#poll(askUnfinished, (unfinished) => unfinished.length === 0, options);
     return brokers;
-  }
-
-  /** Returns the release whose defaults the cluster uses, and the defaults that depend on it. */
-  async compatibility(limits: CallLimits = {}): Promise<ClusterCompatibility> {
-    checkNames("compatibility", limits, LIMIT_NAMES);
-    return await this.#call(operationsService.GetCompatibility, {}, limits);
-  }
-
-  /**
-   * Lets the cluster use the defaults of a newer or older release, such as `"0.4"`. Resolves when they are in effect.
-   * Settings that a broker sets itself are unchanged.
-   *
-   * @throws QuireError INVALID_FIELD, FEATURE_LEVEL_UNSUPPORTED below level 11
-   */
-  async setCompatibility(release: string, limits: CallLimits = {}): Promise<void> {
-    checkNames("setCompatibility", limits, LIMIT_NAMES);
-    await this.#call(operationsService.SetCompatibility, { release: String(release) }, limits);
   }
 
   async #setState(nodeId: number, state: BrokerStateName, removal: RemovalOptions, limits: CallLimits): Promise<void> {

@@ -104,11 +104,6 @@ export class Security {
     };
   }
 
-  /** Whether a broker has `auth.strictRules: false`. @internal */
-  async waivesRules(): Promise<boolean> {
-    return (await this.#calls.callUpgraded(securityService.GetCaller, {}, {})).waivesRules;
-  }
-
   /** Returns the users whose names begin with `prefix`, with their tokens, sorted by name. Default: all users. */
   async users(options: CallLimits & { readonly prefix?: string } = {}): Promise<readonly UserDescription[]> {
     checkNames("users", options, ["prefix", ...LIMIT_NAMES]);

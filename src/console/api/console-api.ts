@@ -9,7 +9,7 @@ import { protocolRoutes } from "../../installed/console.ts";
 import type { RegistryAddress } from "../../tools/registry/fetch-schema.ts";
 import { RecordDecoder } from "../../tools/registry/record-decoder.ts";
 import type { AuditChange } from "../console-change.ts";
-import { type ConsoleSecurity, type LoginParameters, NO_SECURITY } from "../console-security.ts";
+import { type ConsoleSecurity, NO_SECURITY } from "../console-security.ts";
 import type { Playground } from "../playground.ts";
 import { V1Api } from "../v1/v1-api.ts";
 import { accessRoutes } from "./access-routes.ts";
@@ -40,7 +40,6 @@ export interface ConsoleApiOptions {
   readonly brokers: readonly string[];
   /** The node id of the broker in which the console runs, if any. */
   readonly servedBy?: number | undefined;
-  readonly loginParameters?: LoginParameters;
   readonly readOnly: boolean;
   readonly registry?: RegistryAddress | undefined;
   /** Default: no TLS and no logins. */
@@ -98,13 +97,7 @@ class ClusterConsoleApi implements ConsoleApi {
     this.#options = options;
     const { brokers, readOnly, security = NO_SECURITY, logger = silentLogger } = options;
     const common = { security, clock, connect: (login?: Login) => connect(clientOptions(brokers, security, login)) };
-    this.#visitors = new Visitors({
-      ...common,
-      readOnly,
-      loginParameters: options.loginParameters,
-      random: systemRandom,
-      logger,
-    });
+    this.#visitors = new Visitors({ ...common, readOnly, random: systemRandom, logger });
     this.#scrapers = new Scrapers({ ...common, logger: logger.child({ path: "/metrics" }) });
     this.#v1 = new V1Api({
       ...common,

@@ -33,11 +33,10 @@ export async function growthOutlook(quire: Quire, topic: string): Promise<Growth
       return [];
     });
   const groups = await unless("Consumer groups", groupsOf(quire, topic, unknown));
-  const [described, connections, queues, partitions, ...notes] = await Promise.all([
+  const [described, connections, queues, ...notes] = await Promise.all([
     unless("The members of groups", activeGroupsOf(quire, topic, groups)),
     unless("Writers and readers", connectionsOf(quire, topic, unknown)),
     unless("Queue groups", quire.queues({ topic })),
-    unless("Partitions", quire.topic(topic).partitions()),
     levelNotes(quire),
     ...protocolGrowthNotes.map(({ subject, find }) => unless(subject, find(quire, topic))),
   ]);
@@ -56,7 +55,6 @@ export async function growthOutlook(quire: Quire, topic: string): Promise<Growth
     ],
     notes: [
       ...described.flatMap((group) => withoutOffsets(group, topic)),
-      ...keylessMessages(queues, partitions),
       ...queues.flatMap(unorderedQueue),
       ...notes.flat(),
       ...unknown,
@@ -101,16 +99,6 @@ const withoutOffsets = ({ name, kafka, partitions }: GroupDescription, topic: st
         `Kafka group ${printable(name)} has committed no offset. It will rebalance, and may then begin again ` +
           "at auto.offset.reset, which skips or repeats records.",
       ];
-
-const keylessMessages = (queues: readonly QueueDescription[], partitions: readonly unknown[]): string[] =>
-  partitions.length === 1 &&
-  queues.some(({ amqpQueue }) => amqpQueue !== undefined) &&
-  queues.some(({ amqpQueue, order }) => amqpQueue === undefined && order === "key")
-    ? [
-        "Unless amqp.keysInOnePartition is on, AMQP messages have no key yet, " +
-          "so ordered queue groups do not order them.",
-      ]
-    : [];
 
 /** RocketMQ's FIFO groups are queue groups with order by key. */
 const keepsOrder = ({ order, amqpQueue }: QueueDescription): boolean => order === "key" || amqpQueue !== undefined;

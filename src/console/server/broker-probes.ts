@@ -15,8 +15,6 @@ export interface BrokerState {
   readonly address: string;
   /** Undefined until the broker belongs to a cluster. */
   readonly nodeId?: number | undefined;
-  /** The present value of `jwt.loginParameters`, whose default follows the compatibility of the cluster. */
-  readonly loginParameters?: string | undefined;
 }
 
 /**

@@ -246,7 +246,6 @@ class LazyApi {
     return createConsoleApi({
       brokers,
       servedBy: (await broker?.state())?.nodeId,
-      loginParameters: async () => (await broker?.state())?.loginParameters,
       readOnly,
       registry: this.#options.registry,
       security,

@@ -29,6 +29,4 @@ export interface BrokersAdmin {
    * other brokers may lack the newest changes.
    */
   checkRemoval(nodeId: NodeId, options: RemovalOptions): void;
-  /** Stores the release whose defaults the brokers use. Returns the version of the access rules that includes it. */
-  setCompatibility(release: string): Promise<number>;
 }

@@ -175,10 +175,6 @@ export class LocalView implements ClusterView, GroupsView {
     return this.#metadata().featureLevel.level;
   }
 
-  get compatibility(): string {
-    return this.#metadata().featureLevel.compatibility;
-  }
-
   featureLevelOf(nodeId: NodeId): number | undefined {
     return nodeId === this.self ? this.#ownLevel : this.#links.get(nodeId)?.featureLevel;
   }

@@ -41,8 +41,6 @@ export interface ReconcilerOptions {
    * whatever `flush` says.
    */
   readonly logSettings: LogSettings;
-  /** The setting `retention.limitsSegmentAge`, which changes with the cluster's compatibility. Default: false. */
-  readonly limitsSegmentAge?: () => boolean;
   readonly clock: Clock;
   readonly scheduler: Pick<Scheduler, "replication" | "background">;
   readonly logger: Logger;
@@ -104,7 +102,6 @@ export class Reconciler {
   #unwatch: () => void = () => undefined;
   /** The last logged failure of each replica set. The next attempt does not log the same failure again. */
   readonly #failures = new Map<ReplicaSetId, string>();
-  #limitsSegmentAge = false;
   #replaced = false;
   #stop: () => void = () => undefined;
   readonly #stopping = new Promise<void>((resolve) => {
@@ -224,9 +221,7 @@ export class Reconciler {
         ),
       );
     }
-    const limitedSegmentAge = this.#limitsSegmentAge;
-    this.#limitsSegmentAge = this.#options.limitsSegmentAge?.() ?? false;
-    if (change.all || limitedSegmentAge !== this.#limitsSegmentAge) this.#scan(this.#all());
+    if (change.all) this.#scan(this.#all());
     else if (change.replicaSets.length > 0) this.#scan(change.replicaSets);
   }
 
@@ -376,7 +371,7 @@ export class Reconciler {
     const share = isInternalTopic(topic.name) ? staggeredShare(id, this.#options.self) : 1;
     const segmentBytes = Math.ceil(topic.settings.segmentBytes * share);
     // An AMQP stream keeps its newest segment whatever its age, as in RabbitMQ.
-    const isLimited = this.#limitsSegmentAge && !queues.groupsOf(topic.name).some(ownsTopic);
+    const isLimited = !queues.groupsOf(topic.name).some(ownsTopic);
     const segmentAgeMs = isLimited ? limitedSegmentAgeOf(topic.settings) : topic.settings.segmentAgeMs;
     // Old metadata may still say `interval` for a topic that now promises a sync before each acknowledgement.
     return { segmentBytes, segmentAgeMs, flush: this.#isFresh() ? flush : "batch", flushIntervalMs };

@@ -207,8 +207,6 @@ export interface ClusterView {
   readonly endsWaits: boolean;
   /** The cluster's feature level, which every broker supports. It never decreases. */
   readonly featureLevel: number;
-  /** The release whose defaults the cluster uses, such as `0.4`. Features read their settings, never this value. */
-  readonly compatibility: string;
   /** The users, rules and quotas. They may be out of date while the view is not ready. */
   readonly access: IdentityView;
   /**

@@ -71,8 +71,6 @@ async function listen(
       recordBytesMax: config.produce.recordBytesMax,
       batchBytesMax: config.produce.batchBytesMax,
       autoCreateTopics: kafka.autoCreateTopics,
-      exactAcls: () => kafka.exactAcls,
-      exactConfigs: () => kafka.exactConfigs,
       requiresLogins: config.auth.mode === "required",
       defaultPartitions: kafka.defaultPartitions,
       topicDefaults,

@@ -20,7 +20,7 @@ export const mqttProtocol: Protocol = {
   name: "mqtt",
   start(host) {
     const routing = createMqttRouting(host);
-    routing.dataPlane.parts.subscribers = new MqttSubscribers(host.leaderServices, routing.mqttBroker.config);
+    routing.dataPlane.parts.subscribers = new MqttSubscribers(host.leaderServices);
     addMqttMetrics(host.metrics, routing);
     return {
       routing,

@@ -65,11 +65,7 @@ async function listen(
   routing: RocketmqRouting,
   parts: ListenerParts & GrpcPortParts,
 ): Promise<Listener> {
-  const settings = {
-    ...rocketmqConfig(config),
-    brokerProperties: () => rocketmqConfig(config).brokerProperties,
-    recordBytesMax: config.produce.recordBytesMax,
-  };
+  const settings = { ...rocketmqConfig(config), recordBytesMax: config.produce.recordBytesMax };
   if (parts.port.name === ROCKETMQ_REMOTING.name) {
     const { remotingListener } = await import("./listener/remoting/remoting-listener.ts");
     return remotingListener({ ...parts, routing }, settings);

@@ -4,13 +4,13 @@
  */
 
 import { QuireError } from "../../base/errors.ts";
-import { isBefore } from "../../base/settings/compatibility.ts";
 import type { Setting } from "../../base/settings/kinds.ts";
 import type { SettingsByName } from "../../base/settings/protocol-settings.ts";
 import { shortened, shown } from "../../base/shown.ts";
 import { suggest } from "../../base/text/suggest.ts";
 import { contradictions } from "./contradictions.ts";
 import { AUTO } from "./machine-settings.ts";
+import { REMOVED_SETTINGS } from "./removed-settings.ts";
 import { type Config, flagOf, type Resolved, type SettingTable, variableOf } from "./settings.ts";
 
 /** The variables that tell a command its cluster. `quire mirror` has them once for each of its two clusters. */
@@ -70,7 +70,7 @@ interface Given {
 
 /**
  * Returns the value and the source of each setting. Flags override the environment, the environment overrides the file,
- * and the file overrides defaults. The setting `compatibility` selects the defaults.
+ * and the file overrides defaults.
  *
  * @throws QuireError INVALID_SETTING with one line for each problem
  */
@@ -95,15 +95,8 @@ export function resolveSettings({ settings, protocols }: SettingTable, sources: 
     if ("doubt" in parsed) warnings.push(`${name} is ${shown(raw)} (${origin}), which ${parsed.doubt}`);
     origins[name] = origin;
   }
-  const release = String(values["compatibility"]);
-  for (const [name, { former }] of Object.entries(settings)) {
-    if (release === "" || former === undefined || origins[name] !== "default") continue;
-    if (!isBefore(release, former.changedIn)) continue;
-    values[name] = former.value;
-    origins[name] = `compatibility ${release}`;
-  }
   const hasAutoProcesses = values["processes"] === AUTO;
-  const config = nest({ ...values, protocols, given: given.map(({ name }) => name), hasAutoProcesses });
+  const config = nest({ ...values, protocols, hasAutoProcesses });
   const asGiven = { config, origins: origins as Resolved["origins"], warnings };
   const resolved = hasAutoProcesses && problems.length === 0 ? withAutoProcesses(asGiven, sources) : asGiven;
   if (problems.length === 0) problems.push(...contradictions(resolved));
@@ -154,6 +147,8 @@ export function settingValue(config: Config, name: string): unknown {
 }
 
 const unknown = (what: string, wrong: string, known: readonly string[]): string => {
+  if (REMOVED_SETTINGS.some((name) => [name, variableOf(name), `--${flagOf(name)}`].includes(wrong)))
+    return `${what} ${wrong} was removed in 0.6.0; read in the changelog what applies instead, and delete it`;
   const meant = suggest(wrong, known);
   return (
     `${what} ${shortened(wrong)} is not a ` +

@@ -1,7 +1,6 @@
 /** The part of the table in settings.ts for TLS, logins, load balancers and the audit log. */
 
 import { parseRange } from "../../base/address-ranges.ts";
-import { formerly } from "../../base/settings/compatibility.ts";
 import { choice, fleetFiles, type Setting, text, textList, userNames, yesOrNo } from "../../base/settings/kinds.ts";
 
 const file = (doc: string): Setting<string> => text({ default: "", lengthMax: 4_096, doc });
@@ -45,20 +44,6 @@ export const securitySettings = {
     default: false,
     doc: "Whether passwords and tokens are accepted on connections without TLS.",
   }),
-  "auth.strictRules": formerly(
-    yesOrNo({
-      default: true,
-      doc:
-        "Whether a missing rule that release 0.3.0 did not need refuses a call or stops a route. " +
-        "false: it causes a warning. Denials always hold.",
-    }),
-    {
-      changedIn: "0.4",
-      value: false,
-      change: "Some actions need further rules, such as `job.children()`. A route stops when its author loses a rule.",
-      isSafer: true,
-    },
-  ),
   "jwt.issuer": text({
     default: "",
     lengthMax: 2_048,
@@ -100,18 +85,11 @@ export const securitySettings = {
     lengthMax: 2_048,
     doc: "Scopes that the console requests besides `openid`, separated by spaces.",
   }),
-  "jwt.loginParameters": formerly(
-    text({
-      default: "",
-      lengthMax: 2_048,
-      doc: "Further parameters for the provider's login page, such as `access_type=offline&prompt=consent`.",
-    }),
-    {
-      changedIn: "0.4",
-      value: "audience=",
-      change: "Single sign-on sends `audience` if `jwt.audience` differs from the client id, except to Entra ID.",
-    },
-  ),
+  "jwt.loginParameters": text({
+    default: "",
+    lengthMax: 2_048,
+    doc: "Further parameters for the provider's login page, such as `access_type=offline&prompt=consent`.",
+  }),
   "proxy.addresses": textList({
     accepts: "IP address or CIDR range, …",
     problemOf: (item) => (parseRange(item) ? undefined : "is not an IP address or a range such as 10.0.0.0/24"),

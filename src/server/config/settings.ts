@@ -5,7 +5,6 @@
  */
 
 import { KIB, limits, MIB, REBUILD_AFTER_MS, timing } from "../../base/limits.ts";
-import { formerly, release } from "../../base/settings/compatibility.ts";
 import {
   address,
   addresses,
@@ -82,11 +81,6 @@ const settingsBeforeProtocols = {
     doc:
       "Lets founders with empty data folders create a cluster at once, even if a running cluster contacts them. " +
       "Set it for one start only.",
-  }),
-  compatibility: release({
-    doc:
-      "Release whose defaults apply to the settings that are not set. A new cluster stores it. " +
-      "Without it, the broker follows the value of its cluster, which an upgrade keeps.",
   }),
   rack: text({
     default: "",
@@ -184,20 +178,12 @@ const settingsAfterProtocols = {
   }),
 
   ...tieringSettings,
-  "parking.openReplicasMax": formerly(
-    integer({
-      default: 2_500,
-      min: 0,
-      max: 1_000_000,
-      doc: "The number of open replicas above which a broker parks the partitions that have been idle for longest.",
-    }),
-    {
-      changedIn: "0.5",
-      value: 1_000_000,
-      change:
-        "Above 2,500 replicas on a broker, idle partitions are parked, and their next request waits for an election.",
-    },
-  ),
+  "parking.openReplicasMax": integer({
+    default: 2_500,
+    min: 0,
+    max: 1_000_000,
+    doc: "The number of open replicas above which a broker parks the partitions that have been idle for longest.",
+  }),
   "parking.idleMs": duration({
     default: 3 * SECOND_MS,
     min: 100,
@@ -210,19 +196,6 @@ const settingsAfterProtocols = {
     max: 3600 * SECOND_MS,
     doc: "How often leaders look for expired records and for partitions to compact.",
   }),
-  "retention.limitsSegmentAge": formerly(
-    yesOrNo({
-      default: true,
-      doc: "Whether a segment is also completed when it reaches the retention time of its topic, so that it can expire.",
-    }),
-    {
-      changedIn: "0.5",
-      value: false,
-      change:
-        "Records are deleted after at most twice their retention time. Before, they could stay for the segment " +
-        "age as well, which is 7 days by default.",
-    },
-  ),
   "compaction.memoryBytes": bytes({
     default: 128 * MIB,
     min: 1024,
@@ -364,10 +337,10 @@ const settingsAfterProtocols = {
       "It should be longer than a reboot, such as 30min. 0: never.",
   }),
   "clients.failFast": yesOrNo({
-    default: false,
+    default: true,
     doc:
       "Whether a broker that is cut off, or whose disk keeps hanging, sends the clients of Kafka, AMQP, MQTT and " +
-      "RocketMQ away instead of letting them wait. Turn it on if they know several brokers and repeat what is refused.",
+      "RocketMQ away instead of letting them wait. Turn it off if they know only one broker or never retry.",
   }),
   "streams.perBrokerMax": integer({
     default: limits.streamsPerBroker,
@@ -422,11 +395,9 @@ type Section<S extends string> = {
 };
 
 /** The checked values of all settings. Settings with a dot in their name are nested: `config.produce.batchBytesMax`. */
-export type Config = TopLevel & HasProtocols & HasGiven & { readonly [S in SectionName]: Section<S> };
+export type Config = TopLevel & HasProtocols & HasAutoProcesses & { readonly [S in SectionName]: Section<S> };
 
-interface HasGiven {
-  /** The full names of the settings that somebody has set. */
-  readonly given: readonly string[];
+interface HasAutoProcesses {
   /** Whether the value of `processes` was chosen for `auto`. */
   readonly hasAutoProcesses: boolean;
 }
@@ -435,7 +406,7 @@ export interface Resolved {
   readonly config: Config;
   /**
    * The source of each value as text for users: `default`, `file quire.yaml`, `environment QUIRE_NODE_ID`,
-   * `flag --node-id`, `compatibility 0.3`.
+   * `flag --node-id`.
    */
   readonly origins: Readonly<Record<SettingName, string> & Record<string, string>>;
   /** One line for each value that was accepted although it is ambiguous. */

@@ -1,7 +1,6 @@
 /** The part of the table in settings.ts for tiered storage. */
 import { MIB } from "../../base/limits.ts";
-import { formerly } from "../../base/settings/compatibility.ts";
-import { bytes, choice, duration, text, yesOrNo } from "../../base/settings/kinds.ts";
+import { bytes, choice, duration, text } from "../../base/settings/kinds.ts";
 
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;
@@ -41,20 +40,6 @@ export const tieringSettings = {
     max: 7 * DAY_MS,
     doc: "Time after a failed upload or an election at which unused objects are deleted from the store.",
   }),
-  "tiering.detectCopies": formerly(
-    yesOrNo({
-      default: true,
-      doc: "Whether a copied data folder or a changed address stops deletions from the store until a takeover.",
-    }),
-    {
-      changedIn: "0.4",
-      value: false,
-      change:
-        "After a data folder was copied or an address has changed, nothing is deleted from the store " +
-        "until `quire restore --attach --take-over`.",
-      isSafer: true,
-    },
-  ),
   "tiering.cacheBytes": bytes({
     default: 128 * MIB,
     min: MIB,

@@ -26,7 +26,6 @@ import { LEAD_MS, type ParkingParts } from "./parking-parts.ts";
 export interface ParkerOptions extends ParkingParts {
   readonly dataPlane: Pick<LocalDataPlane, "isWatched" | "queues" | "leaderships">;
   readonly targetOf: (id: ReplicaSetId) => TargetConfiguration | undefined;
-  /** `openReplicasMax` changes with the cluster's compatibility. */
   readonly settings: { readonly openReplicasMax: number; readonly idleMs: number };
 }
 

@@ -11,8 +11,6 @@ import type { ClusterView, TopicInfo } from "../../core/cluster/view.ts";
 export interface BasisSource {
   readonly view: Pick<ClusterView, "partitionOf" | "clusterId">;
   readonly queues: () => QueuesView;
-  /** The settings of this broker from which due times follow. */
-  readonly settingsKey: () => string;
 }
 
 const checksums = new WeakMap<QueueGroupInfo, number>();
@@ -21,14 +19,15 @@ const checksums = new WeakMap<QueueGroupInfo, number>();
  * Returns a checksum of all metadata on which the row of a parked partition depends. The partition is opened when it
  * changes. Undefined if the partition must stay open.
  */
-export function basisOf({ view, queues, settingsKey }: BasisSource, id: ReplicaSetId): number | undefined {
+export function basisOf({ view, queues }: BasisSource, id: ReplicaSetId): number | undefined {
   const found = view.partitionOf(id);
   if (found === undefined || !mayPark(found.topic) || found.partition.move !== undefined) return undefined;
   const { name, version } = found.topic;
   if (queues().schedulesOf(name).length > 0) return undefined;
   const groups = queues().groupsOf(name).map(checksumOf).sort();
   const members = found.partition.replicas.map(({ replicaId }) => replicaId);
-  return crc32(`${view.clusterId} ${version} ${members} ${groups} ${settingsKey()}`);
+  // The checksum is stored. A row whose due time ignores the limit of the segment age has `false` as its last word.
+  return crc32(`${view.clusterId} ${version} ${members} ${groups} true`);
 }
 
 /** These kinds of topics have work that depends on other partitions, or on an object store. */

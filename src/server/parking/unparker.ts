@@ -45,8 +45,8 @@ export class Unparker {
   readonly #unsent = new Map<NodeId, ReplicaSetId[]>();
   /** A lower bound of the due times of all rows. It replaces a heap: the rows are scanned only when it has passed. */
   #dueMsMin = Number.POSITIVE_INFINITY;
-  /** The version of the queue groups, and the settings, with which the rows were compared. */
-  #checked: { readonly version: number; readonly settingsKey: string } | undefined;
+  /** The version of the queue groups with which the rows were compared. */
+  #checkedVersion: number | undefined;
   #timer: Timer | undefined;
   #state: "new" | "running" | "stopped" = "new";
 
@@ -175,12 +175,11 @@ export class Unparker {
   }
 
   #viewChanged({ all, topics, leaders }: ViewChange): void {
-    const { view, queues, replicas, lane, settingsKey } = this.#options;
-    const before = this.#checked;
-    this.#checked = view.ready ? { version: queues().version, settingsKey: settingsKey() } : undefined;
-    if (replicas.parked.size === 0 || this.#checked === undefined || this.#state !== "running") return;
-    const isSame = !all && before?.settingsKey === this.#checked.settingsKey;
-    const changes = isSame ? queues().changedSince(before.version) : undefined;
+    const { view, queues, replicas, lane } = this.#options;
+    const before = this.#checkedVersion;
+    this.#checkedVersion = view.ready ? queues().version : undefined;
+    if (replicas.parked.size === 0 || !view.ready || this.#state !== "running") return;
+    const changes = all || before === undefined ? undefined : queues().changedSince(before);
     if (changes === undefined)
       return void lane.each([...replicas.parked.all()], (row) => this.#check(row.replicaSetId));
     for (const id of leaders) this.#check(id);

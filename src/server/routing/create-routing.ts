@@ -74,7 +74,6 @@ export function createRouting(
     random,
     administrators: broker.administrators ?? [],
     brokerMetrics: broker.brokerMetrics ?? noOpMetrics,
-    waivers: broker.waivers,
     stuckClients: broker.stuckClients,
     toDeleteTopic: broker.toDeleteTopic,
     authorRights: new AuthorRights({
@@ -82,7 +81,6 @@ export function createRouting(
       clock,
       administrators: broker.administrators ?? [],
       audit: broker.audit,
-      waivers: broker.waivers,
       metrics: broker.brokerMetrics ?? noOpMetrics,
     }),
     feeds: new Feeds({ view, dataPlane, clock, random, remoteReads }),

@@ -5,7 +5,7 @@
  * purges it. Programs rely on them, so they stay, for the users who may make the owner's call. The controller refuses
  * those without such an equal: see base/queues/served-queue-guards.ts.
  */
-import { implied, type Operation, type Permission, waivable } from "../../base/access/access.ts";
+import { implied, type Operation, type Permission } from "../../base/access/access.ts";
 import { onQueue } from "../../base/access/scoped-rule-names.ts";
 import type { QueueSettings } from "../../base/queues/queue-settings.ts";
 import type { ScopedName } from "../../base/queues/served-queue.ts";
@@ -19,7 +19,7 @@ export const queueOwning = (view: ClusterView, topic: string) =>
   view.queuesOfTopic(topic).find(({ ownsTopic }) => ownsTopic);
 
 const like = (verb: "delete" | "purge", part: string, queue: ScopedName): Permission => ({
-  ...waivable(onQueue(verb === "purge" ? "read" : "delete", queue)),
+  ...onQueue(verb === "purge" ? "read" : "delete", queue),
   why: `${servesQueue(part, queue)}, so the call needs the permission of "${servedQueueCommand(verb, queue)}"`,
 });
 

@@ -13,7 +13,6 @@ import type { ClusterAdmin, ClusterView } from "../../core/cluster/view.ts";
 import type { StuckClients } from "../observe/stuck-clients.ts";
 import type { Audit } from "../security/audit.ts";
 import type { AuthorRights } from "../security/author-rights.ts";
-import type { RuleWaivers } from "../security/rule-waivers.ts";
 import type { AccessCatchUp } from "./access-catch-up.ts";
 import type { AskFenceDistances } from "./find-waits.ts";
 import type { Forwarder } from "./forwarder.ts";
@@ -53,7 +52,6 @@ export interface LocalBroker {
   readonly administrators?: readonly string[];
   readonly brokerMetrics?: Metrics;
   readonly audit?: Audit | undefined;
-  readonly waivers?: RuleWaivers | undefined;
   readonly stuckClients?: StuckClients | undefined;
   /** See `RunningProtocol.toDeleteTopic`. */
   readonly toDeleteTopic?: ((topic: string) => readonly Permission[]) | undefined;

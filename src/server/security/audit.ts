@@ -2,7 +2,7 @@ import type { Caller } from "../../base/call-context.ts";
 
 /** One line of the audit log. It never contains a secret or a record. */
 export interface AuditEvent {
-  readonly event: "login" | "login-refused" | "denied" | "waived" | "change";
+  readonly event: "login" | "login-refused" | "denied" | "change";
   readonly caller: Caller;
   /** Further fields of the line, such as the method and its object. */
   readonly fields: Readonly<Record<string, unknown>>;

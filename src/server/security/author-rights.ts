@@ -11,7 +11,6 @@ import type { ClusterView } from "../../core/cluster/view.ts";
 import type { Audit } from "./audit.ts";
 import { isLockedOut } from "./logins/device-login.ts";
 import { deniesName, placeholdersOf } from "./name-rules.ts";
-import { type RuleWaivers, WAIVER_HINT } from "./rule-waivers.ts";
 import { deniesSource, listsAllow, ruleListsOf } from "./user-permissions.ts";
 
 export type RouteKind = "binding" | "alternate-exchange" | "dead-letter-exchange" | "dead-letter-topic" | "schedule";
@@ -38,7 +37,6 @@ interface AuthorRightsOptions {
   readonly view: Pick<ClusterView, "access" | "featureLevel">;
   readonly administrators: readonly string[];
   readonly audit: Audit | undefined;
-  readonly waivers?: RuleWaivers | undefined;
   readonly metrics: Metrics;
   readonly clock: Clock;
 }
@@ -124,11 +122,6 @@ export class AuthorRights {
     return authors?.some((author) => this.#missing(author, needed) === undefined) ?? true;
   }
 
-  /** Like `allows`, but applies waivers. */
-  works(authors: Authors, needed: readonly Permission[]): boolean {
-    return this.allows(authors, needed) || (this.#options.waivers?.areOn === true && this.#isWaivable(authors, needed));
-  }
-
   /** Whether an implied permission can make a difference for these authors. */
   hasDenials(authors: Authors): boolean {
     return (
@@ -136,25 +129,20 @@ export class AuthorRights {
     );
   }
 
-  /** Like `works`, for a move. Counts a refusal. */
+  /** Like `allows`, for a move. Counts a refusal. */
   refusal(route: AuthoredRoute, needed: readonly Permission[]): QuireError | undefined {
     return this.suspension(route, needed)?.refuse();
   }
 
-  /**
-   * Like `works`, for a caller that remembers the result. Reports a waiver, and audits a suspension once for each
-   * version of the rules.
-   */
+  /** Like `allows`, for a caller that remembers the result. Audits a suspension once for each version of the rules. */
   suspension({ kind, title, authors }: AuthoredRoute, needed: readonly Permission[]): Suspension | undefined {
     const [author] = authors ?? [];
     const lacking = author && this.#missing(author, needed);
     if (author === undefined || lacking === undefined || this.allows(authors, needed)) return undefined;
-    const { view, audit, waivers } = this.#options;
+    const { view, audit } = this.#options;
     const { user } = author;
     const caller = { principal: user, address: "" };
     const use = { method: kind, route: title };
-    const isWaivable = this.#isWaivable(authors, needed);
-    if (isWaivable && waivers?.areOn === true) return void waivers.report(caller, use, lacking);
     if (this.#version !== view.access.version || this.#reported.size >= REPORTED_MAX) this.#reported.clear();
     this.#version = view.access.version;
     // A denial comes first, because no other change would resume the route.
@@ -169,7 +157,7 @@ export class AuthorRights {
     audit?.({ event: "denied", caller, fields: { ...use, operation, resource, name } });
     const remedy = isFinal
       ? "declare it again as a user who has the permission"
-      : `restore the permission, or declare it again as a user who has it${isWaivable ? `; ${WAIVER_HINT}` : ""}`;
+      : "restore the permission, or declare it again as a user who has it";
     const reported = this.#counting(
       kind,
       new QuireError("PERMISSION_DENIED", `${message}; ${remedy}`, { details: { user, operation, resource, name } }),
@@ -208,17 +196,6 @@ export class AuthorRights {
       },
     };
     return reported;
-  }
-
-  /** Whether an author only lacks rules that allow the permissions. Locking a device out is a denial. */
-  #isWaivable(authors: Authors, needed: readonly Permission[]): boolean {
-    const undenied = needed.map(implied);
-    return (
-      authors?.some(
-        (author) =>
-          !isLockedOut(this.#options.view.access, author.user) && this.#missing(author, undenied) === undefined,
-      ) ?? true
-    );
   }
 
   #missing(author: Author, needed: readonly Permission[]): Permission | undefined {

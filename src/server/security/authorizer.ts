@@ -1,11 +1,9 @@
-import type { Permission } from "../../base/access/access.ts";
 import { checkPermissions, whenWithdrawn } from "../../base/access/check-permissions.ts";
 import type { CallContext, Caller } from "../../base/call-context.ts";
 import type { QuireError } from "../../base/errors.ts";
 import { metadataNotRead } from "../../base/refusals.ts";
 import type { ClusterView } from "../../core/cluster/view.ts";
 import type { Audit } from "./audit.ts";
-import type { RuleWaivers } from "./rule-waivers.ts";
 import type { CallAccess } from "./session-call.ts";
 import { UserPermissions, type UserPermissionsOptions } from "./user-permissions.ts";
 
@@ -18,7 +16,6 @@ export interface AuthorizerOptions {
   catchUp(): Promise<unknown>;
   readonly administrators: readonly string[];
   readonly audit: Audit;
-  readonly waivers?: RuleWaivers | undefined;
 }
 
 type AuthorizedCall = Pick<CallContext, "caller" | "signal" | "remainingMs">;
@@ -114,13 +111,6 @@ export class Restriction implements UserPermissionsOptions {
     this.#denials += 1;
     if (this.#denials > AUDITED_DENIALS_MAX && this.#isRequest) return;
     this.#options.audit({ event: "denied", caller: this.caller, fields: { method: this.#method, ...permission } });
-  }
-
-  waive(permission: Permission): boolean {
-    const { waivers } = this.#options;
-    if (waivers?.areOn !== true) return false;
-    waivers.report(this.caller, { method: this.#method }, permission);
-    return true;
   }
 
   granted(): GrantedAccess {

@@ -20,7 +20,6 @@ import { onAbort } from "../../base/on-abort.ts";
 import type { IdentityView } from "../../core/cluster/access-info.ts";
 import { rulesAt } from "./conditional-rules.ts";
 import { allowsName, allowsPartOf, deniesName, deniesPartOf, placeholdersOf } from "./name-rules.ts";
-import { WAIVER_HINT } from "./rule-waivers.ts";
 
 /** The denials of a source that refuse an operation. A user who may alter a topic could remove its marks. */
 const OF_SOURCES: Readonly<Partial<Record<Operation, readonly Operation[]>>> = {
@@ -39,8 +38,6 @@ export interface UserPermissionsOptions {
   readonly call: { readonly signal: AbortSignal };
   /** Called with each error that `refusal` returns. */
   denied(error: QuireError): void;
-  /** Called with each waivable permission that no rule allows or denies. Returns whether the call may go on. */
-  waive?(permission: Permission): boolean;
 }
 
 /** The permissions of a user during one call. They follow the rules in the cluster metadata. */
@@ -65,19 +62,14 @@ export class UserPermissions implements Permissions {
   }
 
   refusal(needed: readonly Permission[]): QuireError | undefined {
-    if (needed.every((permission) => this.allows(permission))) return undefined;
-    const { caller } = this.#options;
-    // A call that is refused anyway reports no waiver.
-    const firm = needed.find((permission) => !this.allows(permission.isWaivable ? implied(permission) : permission));
-    const missing =
-      firm ?? needed.find((permission) => !this.allows(permission) && this.#options.waive?.(permission) !== true);
+    const missing = needed.find((permission) => !this.allows(permission));
     if (missing === undefined) return undefined;
-    const hint = firm === undefined ? `; ${WAIVER_HINT}` : "";
+    const { caller } = this.#options;
     const isOfSource = deniesSource(this.#options.access, this.ruleLists, missing);
-    const error = permissionDenied(caller, isOfSource ? { ...missing, why: DENIED_SOURCE } : missing, hint);
+    const error = permissionDenied(caller, isOfSource ? { ...missing, why: DENIED_SOURCE } : missing);
     this.#options.denied(error);
     const isHidden = missing.via !== undefined && !this.allows({ ...missing, operation: "describe" });
-    return isHidden ? permissionDenied(caller, { ...missing, name: "" }, hint) : error;
+    return isHidden ? permissionDenied(caller, { ...missing, name: "" }) : error;
   }
 
   watch(changed: () => void): () => void {
@@ -172,7 +164,6 @@ function mqttAction(operation: Permission["operation"], name: string, isPartial:
 export function permissionDenied(
   { principal: user, hasUnknownRoles }: UserPermissionsOptions["caller"],
   { operation, resource, name: given, via, why, isPartial }: Permission,
-  hint = "",
 ): QuireError {
   // The name is not checked yet, and may be as long as a request.
   const name = given.slice(0, limits.topicNameLength + 1);
@@ -184,7 +175,7 @@ export function permissionDenied(
     : "";
   const message =
     `user ${user} may not ${action}${why === undefined ? "" : `: ${why}`}${note}; ` +
-    `"quire whoami" shows its rules, and an administrator changes them with "quire rule"${hint}`;
+    `"quire whoami" shows its rules, and an administrator changes them with "quire rule"`;
   return new QuireError("PERMISSION_DENIED", message, { details: { user, operation, resource, name } });
 }
 

@@ -7,7 +7,7 @@ import { unicodeText } from "../../server/config/read-file.ts";
 import { readSmallFile, YamlLimitError } from "../../server/config/yaml-file.ts";
 import type { StateKind } from "../state-kinds/state-kind.ts";
 import { collecting, flag, itemsOf, list, text, unknownName } from "./format/shapes.ts";
-import { LineError, type Problem, type Tree, type YamlOptions, yamlTree } from "./format/yaml-tree.ts";
+import { LineError, type Problem, type Tree, yamlTree } from "./format/yaml-tree.ts";
 import type { Section } from "./sections/section.ts";
 import { sectionsOf } from "./sections/sections.ts";
 
@@ -43,7 +43,7 @@ export const clusterFileSchema = (kinds: readonly StateKind[]): object => ({
 });
 
 /** @throws QuireError INVALID_FIELD */
-export function readClusterFile(path: string, kinds: readonly StateKind[], options: YamlOptions = {}): ClusterFile {
+export function readClusterFile(path: string, kinds: readonly StateKind[]): ClusterFile {
   // The argument parser turns a positional "-" into an empty text.
   if (path === "") throw new QuireError("INVALID_FIELD", "give the path of a cluster file, or /dev/stdin for a pipe");
   let content: string;
@@ -55,14 +55,13 @@ export function readClusterFile(path: string, kinds: readonly StateKind[], optio
       `cannot read ${path}: ${thrown instanceof YamlLimitError ? "it " : ""}${(thrown as Error).message}`,
     );
   }
-  return parseClusterFile({ path, content }, kinds, options);
+  return parseClusterFile({ path, content }, kinds);
 }
 
 /** @throws QuireError INVALID_FIELD with a line for each problem */
 export function parseClusterFile(
   { path, content }: Record<"path" | "content", string>,
   kinds: readonly StateKind[],
-  options: YamlOptions = {},
 ): ClusterFile {
   const known = sectionsOf(kinds);
   const top = topOf(known);
@@ -77,7 +76,7 @@ export function parseClusterFile(
   // Text from a web page is indented with no-break spaces. Those within values stay.
   const spaced = content.replace(/^[ \u00A0-]*(\w+:\u00A0+)?/gm, (start) => start.replaceAll("\u00A0", " "));
   collecting(problems, () => {
-    const root = yamlTree(spaced, options);
+    const root = yamlTree(spaced);
     if (root.kind !== "map")
       throw new LineError(1, "the file has no sections, such as topics; to see an example, run: quire export");
     for (const [key, tree] of root.fields) {

@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.ts";
-import { at, attempt, attemptWaivable, hasReason, type MirrorContext } from "./mirror-context.ts";
+import { at, attempt, hasReason, type MirrorContext } from "./mirror-context.ts";
 import type { MirroredGroups, MirroredPosition } from "./mirror-source.ts";
 import type { PartitionMirror } from "./partition-mirror.ts";
 import type { TopicMirror } from "./topic-mirror.ts";
@@ -87,8 +87,9 @@ export class GroupMirror {
       findings.forget((subject) => subject.startsWith(start) && !existing.has(subject.slice(start.length)));
     });
     const copyIds = new Set([...topics.values()].map(({ copy }) => copy.topicId));
-    const run = this.#kind === "group" ? attempt : attemptWaivable;
-    await Promise.all(names.map((name) => run(this.#context, start + name, () => this.#copy(name, topics, copyIds))));
+    await Promise.all(
+      names.map((name) => attempt(this.#context, start + name, () => this.#copy(name, topics, copyIds))),
+    );
   }
 
   #noteDeletions(existing: ReadonlySet<string>): void {

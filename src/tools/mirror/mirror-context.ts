@@ -60,16 +60,3 @@ export async function attempt(
     tasks.release();
   }
 }
-
-/**
- * Like `attempt`, for state that release 0.3.0 did not copy. If the target waives the rules that are new since then, a
- * missing one is only a notice.
- */
-export const attemptWaivable = (context: MirrorContext, subject: string, task: () => Promise<void>): Promise<void> =>
-  attempt(context, subject, () =>
-    task().catch(async (thrown: unknown) => {
-      if (!hasReason(thrown, "PERMISSION_DENIED") || !(await at("target", context.target.security.waivesRules())))
-        throw thrown;
-      context.findings.notice(subject, `is not copied: ${thrown.message}`);
-    }),
-  );

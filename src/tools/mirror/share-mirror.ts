@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { QuireError } from "../../base/errors.ts";
 import { features } from "../../base/feature-level.ts";
 import type { ShareGroupConfigs } from "../../client/backup/backup-calls.ts";
-import { at, attempt, attemptWaivable, type MirrorContext } from "./mirror-context.ts";
+import { at, attempt, type MirrorContext } from "./mirror-context.ts";
 
 const SUBJECT = "share group ";
 
@@ -30,7 +30,7 @@ export class ShareMirror {
       this.#context.findings.forget((subject) => subject.startsWith(SUBJECT) && !subjects.has(subject));
     });
     await Promise.all(
-      changes.map((change) => attemptWaivable(this.#context, SUBJECT + change.group, () => this.#write(change))),
+      changes.map((change) => attempt(this.#context, SUBJECT + change.group, () => this.#write(change))),
     );
   }
 

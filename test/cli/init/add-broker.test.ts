@@ -33,7 +33,6 @@ test("a new machine gets the settings of the cluster with its own identity, and 
   const added = configOf(space, 4);
   assert.deepEqual(added, {
     ...first,
-    given: added.given,
     ...{ nodeId: 4, rack: "west", peers: [], join: ["a:9801", "b:9801", "c:9801"] },
     ...{ listen: "[::]:9701", advertise: "[fd00::4]:9701", peerListen: "[::]:9801", peerAdvertise: "[fd00::4]:9801" },
     http: { ...first.http, listen: "[::]:9601" },

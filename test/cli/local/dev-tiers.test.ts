@@ -14,6 +14,6 @@ test("quire dev keeps the store of an earlier run, and uses that of the environm
   assert.equal(prepareDevTiers(folder, true, {}).store, join(folder, "store"));
   assert.deepEqual(prepareDevTiers(folder, false, environment).flags, [
     `--tiering-store=${join(folder, "store")}`,
-    "--tiering-detect-copies=false",
+    "--store-in-folder",
   ]);
 });

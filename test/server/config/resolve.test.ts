@@ -11,6 +11,7 @@ import { parseBytes, parseDuration } from "../../../src/base/text/parse-units.ts
 import { suggest } from "../../../src/base/text/suggest.ts";
 import { checkEnvironment, resolve, settingNames, settings, show } from "../../../src/node/settings.ts";
 import { readSettingsFile } from "../../../src/server/config/read-file.ts";
+import { REMOVED_SETTINGS } from "../../../src/server/config/removed-settings.ts";
 import { isServiceVariable, type Sources, settingValue } from "../../../src/server/config/resolve.ts";
 import { coreSettings, flagOf, variableOf } from "../../../src/server/config/settings.ts";
 import * as fc from "../../support/fast-check.ts";
@@ -26,6 +27,16 @@ const refusal = (sources: Sources): string => {
   }
   return "accepted";
 };
+
+test("a removed setting is refused in a file, a variable and a flag, whatever its value", () => {
+  const removed = /^[^\n]* was removed in 0\.6\.0; [^\n]* delete it$/;
+  assert.match(refusal(file({ auth: { strictRules: false } })), removed);
+  for (const name of REMOVED_SETTINGS) {
+    assert.match(refusal(file({ [name]: true })), removed);
+    assert.match(refusal({ environment: { [variableOf(name)]: "true" } }), removed);
+    assert.match(refusal({ flags: { [flagOf(name)]: "true" } }), removed);
+  }
+});
 
 test("without any source, every setting has its default, and the defaults do not contradict each other", () => {
   const { config, origins } = resolve({});

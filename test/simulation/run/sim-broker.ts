@@ -2,7 +2,6 @@ import type { DiskHealth } from "../../../src/base/cluster/disk-health.ts";
 import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
 import { KIB } from "../../../src/base/limits.ts";
 import type { ProcessUsage } from "../../../src/base/ports.ts";
-import { NEWEST_RELEASE } from "../../../src/base/settings/compatibility.ts";
 import type { TierStore } from "../../../src/core/broker/tiers/tiers-port.ts";
 import type { ReplicaManagerOptions } from "../../../src/core/replica/replica-manager-options.ts";
 import { type RunningBroker, startBroker } from "../../../src/node/broker.ts";
@@ -242,8 +241,6 @@ function configOf(options: SimBrokerOptions, { isFounder }: { readonly isFounder
     flags: {
       "node-id": String(nodeId),
       "data-folder": FOLDER,
-      // The checks expect today's defaults, also of brokers that announce an earlier level.
-      ...(options.featureLevel !== undefined && { compatibility: NEWEST_RELEASE }),
       listen: `b${nodeId}:${CLIENT_PORT}`,
       "peer-listen": `b${nodeId}:${PEER_PORT}`,
       ...listenerFlags(`b${nodeId}`, options.listeners ?? []),

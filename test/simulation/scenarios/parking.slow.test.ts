@@ -52,22 +52,18 @@ test("an idle partition is parked on all brokers, and takes its next records in 
     assert.deepEqual(await valuesOf(client.topic), [0, 1, 2, 3]);
   }));
 
-test("below the limit, and with the defaults of 0.4, nothing is parked", async () => {
-  for (const flags of [{ "parking-open-replicas-max": "1" }, { compatibility: "0.4" }])
-    await Scenario.run(
-      async (scenario) => {
-        await scenario.sleep(MINUTE_MS);
-        assert.deepEqual(
-          scenario.brokers.map(({ replicas }) => replicas?.parked.size),
-          [0, 0, 0],
-        );
-        const limits = scenario.brokers.map(({ running }) => running?.config.parking.openReplicasMax);
-        assert.deepEqual(limits, Array(3).fill("compatibility" in flags ? 1_000_000 : 1));
-      },
-      {},
-      { flags },
-    );
-});
+test("below the limit, nothing is parked", () =>
+  Scenario.run(
+    async (scenario) => {
+      await scenario.sleep(MINUTE_MS);
+      assert.deepEqual(
+        scenario.brokers.map(({ replicas }) => replicas?.parked.size),
+        [0, 0, 0],
+      );
+    },
+    {},
+    { flags: { "parking-open-replicas-max": "1" } },
+  ));
 
 test("above the limit, the partition that was used last stays open until it has been idle for long", () =>
   parking(

@@ -131,7 +131,6 @@ test("each problem of the cluster is a finding of its own, also among many of on
   const cluster = { brokers: [], incomplete: [], controllerNodeId: 1, partitions: 0, leaderlessPartitions: 0 };
   const quire = {
     status: async () => ({ ...cluster, brokenLinks: [], problems }),
-    admin: { compatibility: () => Promise.reject(new Error("an older broker")) },
   };
   const { findings } = await clusterReport(quire as unknown as Quire, { peers: [] });
   assert.deepEqual(

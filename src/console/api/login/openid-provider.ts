@@ -45,11 +45,8 @@ export class OpenIdProvider {
   }
 
   /** Returns the address of the provider's login page. @throws HttpError 502 */
-  async loginUrl(
-    { state, nonce, verifier, redirectUri }: LoginValues,
-    loginParameters = this.#settings.loginParameters,
-  ): Promise<string> {
-    const { clientId, audience, scopes } = this.#settings;
+  async loginUrl({ state, nonce, verifier, redirectUri }: LoginValues): Promise<string> {
+    const { clientId, audience, scopes, loginParameters } = this.#settings;
     const server = await this.#discover();
     const url = new URL(server.authorization_endpoint);
     const parameters = {

@@ -10,7 +10,7 @@
 import { createHash } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Clock, Logger, Random } from "../../../base/ports.ts";
-import type { LoginParameters, OpenIdSettings } from "../../console-security.ts";
+import type { OpenIdSettings } from "../../console-security.ts";
 import { HttpError } from "../api-error.ts";
 import { Fields } from "../fields.ts";
 import type { RedirectAnswer } from "../messages.ts";
@@ -32,7 +32,6 @@ const valuesOf = (secret: string, { headers }: IncomingMessage): LoginValues => 
 const returnPathOf = (path: string): string => (RETURN_PATH.test(path) ? path : "/");
 
 interface Ports {
-  readonly loginParameters?: LoginParameters;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -51,7 +50,7 @@ export class OpenIdRedirect {
   async begin(request: IncomingMessage, response: ServerResponse, body: unknown): Promise<RedirectAnswer> {
     const path = returnPathOf(Fields.ofBody(body, ["path"]).text("path") ?? "/");
     const secret = this.#ports.random.uuid() + this.#ports.random.uuid();
-    const location = await this.#provider.loginUrl(valuesOf(secret, request), await this.#ports.loginParameters?.());
+    const location = await this.#provider.loginUrl(valuesOf(secret, request));
     redirectCookie.write(request, response, `${secret}.${Buffer.from(path).toString("base64url")}`);
     return { location };
   }

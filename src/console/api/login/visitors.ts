@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { KIB } from "../../../base/limits.ts";
 import type { Clock, Logger, Random } from "../../../base/ports.ts";
 import type { Quire } from "../../../client/index.ts";
-import type { ConsoleSecurity, LoginParameters } from "../../console-security.ts";
+import type { ConsoleSecurity } from "../../console-security.ts";
 import { HttpError } from "../api-error.ts";
 import type { Login } from "../client-options.ts";
 import type { RedirectAnswer, SessionAnswer } from "../messages.ts";
@@ -24,7 +24,6 @@ const CLIENT_IDLE_MS = 60_000;
 export interface VisitorsOptions {
   readonly security: ConsoleSecurity;
   readonly readOnly: boolean;
-  readonly loginParameters?: LoginParameters;
   /** Connects with the credentials of `login`, or anonymously. */
   readonly connect: (login?: Login) => Promise<Quire>;
   readonly clock: Clock;

@@ -58,7 +58,7 @@ interface Refused {
  */
 export function withSubscriberRules(options: ProduceOptions, request: PreparedRequest): RuledRequest {
   const { subscribers } = options.parts;
-  if (subscribers?.guards(request.topic) !== true) return request;
+  if (subscribers?.reads(request.topic) !== true) return request;
   const nowMs = options.time.now().latestMs;
   if (!request.jobs?.some((job) => job.options !== null && changesOrder(job.options, nowMs))) return request;
   checkForTopic(options, request.batch, options.partitions.serving(request).topic.settings);

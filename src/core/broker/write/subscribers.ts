@@ -18,10 +18,8 @@ export interface BatchWithJobs {
  * expiry, but no delay or priority.
  */
 export interface Subscribers {
-  /** Whether subscribers may get records of the topic. */
+  /** Whether subscribers may get records of the topic. It then refuses records whose options they would ignore. */
   reads(topic: string): boolean;
-  /** Whether records of the topic are refused if subscribers would ignore their options. */
-  guards(topic: string): boolean;
   /** Returns the refusal of a record whose delay or priority subscribers would ignore. */
   orderRefusal(record: KeyedRecord, options: JobOptions): QuireError | undefined;
   /**

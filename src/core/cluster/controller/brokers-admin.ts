@@ -21,10 +21,7 @@ import type { ControllerOptions } from "./controller.ts";
 import type { MetadataLeader } from "./metadata-leader.ts";
 import { movesAdmin } from "./moves-admin.ts";
 
-type Options = Pick<
-  ControllerOptions,
-  "view" | "machine" | "logger" | "reportMoves" | "hasRoom" | "scheduler" | "compatibility"
->;
+type Options = Pick<ControllerOptions, "view" | "machine" | "logger" | "reportMoves" | "hasRoom" | "scheduler">;
 
 /**
  * The maximum number of brokers that an error message names. Messages are cut to about a kilobyte when they are sent.
@@ -53,11 +50,6 @@ export function brokersAdmin(
       return await register(leader, options, broker, featureLevel);
     },
     raiseFeatureLevel: () => leader.confirmRefusals(() => raiseFeatureLevel(leader, options)),
-    async setCompatibility(release) {
-      const version = await leader.propose({ kind: "set-compatibility", release });
-      options.logger.info({ compatibility: release }, "compatibility changed");
-      return version;
-    },
     setBrokerState(nodeId, state, { successor, allowFewerDomains } = {}) {
       const set = (): Promise<void> =>
         leader.confirmRefusals(() => setState(leader, options, { nodeId, state, successor, allowFewerDomains }));
@@ -164,20 +156,12 @@ const atLevel = ({ listeners = {}, machine, ...broker }: BrokerInfo, featureLeve
 const isRunning = ({ nodeId, incarnation }: BrokerInfo, view: Options["view"]): boolean =>
   nodeId === view.self || view.linkedIncarnation(nodeId) === incarnation;
 
-async function raiseFeatureLevel(
-  leader: MetadataLeader,
-  { view, logger, compatibility = "" }: Options,
-): Promise<number> {
+async function raiseFeatureLevel(leader: MetadataLeader, { view, logger }: Options): Promise<number> {
   const before = view.featureLevel;
   if (before >= NEWEST_FEATURE_LEVEL) return before;
   checkFeatureLevelSupport(view, NEWEST_FEATURE_LEVEL);
   const incarnations = view.brokers().map(({ incarnation }) => incarnation);
-  await leader.propose({
-    kind: "raise-feature-level",
-    featureLevel: NEWEST_FEATURE_LEVEL,
-    incarnations,
-    ...(compatibility !== "" && { compatibility }),
-  });
+  await leader.propose({ kind: "raise-feature-level", featureLevel: NEWEST_FEATURE_LEVEL, incarnations });
   logger.info({ featureLevel: view.featureLevel, before }, "feature level raised");
   return view.featureLevel;
 }

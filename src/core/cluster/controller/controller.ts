@@ -36,8 +36,6 @@ export interface ControllerOptions {
    * get it.
    */
   readonly localRetentionMs?: number;
-  /** The setting `compatibility`. */
-  readonly compatibility?: string;
   readonly reportMoves: ReportMoves;
   /** Whether a broker's disk has room for records. */
   readonly hasRoom: (broker: NodeId) => boolean;

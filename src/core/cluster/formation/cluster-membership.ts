@@ -28,7 +28,7 @@ export interface FoundingRecord {
    * release 0.1.0.
    */
   readonly featureLevel?: number;
-  /** The setting `compatibility` of the first founder. Absent without it, and below `features.compatibility`. */
+  /** Only release 0.5.0 writes it: see `ClusterFeatureLevel`. */
   readonly compatibility?: string;
   /**
    * The former ids of a cluster that was recovered after the loss of a quorum, oldest first. A recovery copies the
@@ -62,7 +62,6 @@ export function makeFoundingRecord(
   peerList: string,
   brokers: readonly BrokerInfo[],
   featureLevel: number = OLDEST_FEATURE_LEVEL,
-  compatibility = "",
 ): FoundingRecord {
   const founders = [...brokers]
     .sort((a, b) => a.nodeId - b.nodeId)
@@ -79,7 +78,6 @@ export function makeFoundingRecord(
     r: quorum,
     peerList,
     ...(featureLevel > OLDEST_FEATURE_LEVEL && { featureLevel }),
-    ...(compatibility !== "" && supports(featureLevel, features.compatibility) && { compatibility }),
   };
 }
 

@@ -27,8 +27,6 @@ export interface FormationOptions {
   readonly peers: readonly FoundingPeer[];
   /** Peer addresses of a cluster to join. With `peers` too, a cluster that answers at one of them comes first. */
   readonly join: readonly string[];
-  /** The setting `compatibility`, which a new cluster stores. */
-  readonly compatibility?: string;
   /** See `FormationSituation`. */
   readonly foundingObstacle?: string | undefined;
   /**
@@ -192,8 +190,8 @@ export class Formation implements FormationHandler {
    * lost too, no broker has the record, and a new cluster is founded.
    */
   async #found({ brokers, peerList, featureLevel }: Extract<FormationStep, { kind: "found" }>): Promise<void> {
-    const { network, random, logger, self, compatibility } = this.#options;
-    const founding = makeFoundingRecord(random.uuid(), peerList, brokers, featureLevel, compatibility);
+    const { network, random, logger, self } = this.#options;
+    const founding = makeFoundingRecord(random.uuid(), peerList, brokers, featureLevel);
     await this.#becomeFounder(founding);
     logger.info({ clusterId: founding.clusterId, founders: peerList, featureLevel }, "founded a cluster");
     const record = encodeFoundingRecord(founding);

@@ -1,6 +1,5 @@
 import { QuireError } from "../../../base/errors.ts";
 import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.ts";
-import { releaseAtLevel } from "../../../base/settings/compatibility.ts";
 import type { FoundingRecord } from "../formation/cluster-membership.ts";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
 
@@ -12,7 +11,6 @@ interface RaiseFeatureLevel {
    * broker with another incarnation has registered since.
    */
   readonly incarnations: readonly string[];
-  /** The controller's setting `compatibility`, if it has one. It counts only while the cluster has stored none. */
   readonly compatibility?: string;
 }
 
@@ -23,13 +21,14 @@ interface SetCompatibility {
 
 type Saved = Pick<FoundingRecord, "featureLevel" | "compatibility">;
 
-/**
- * The cluster's feature level, which every registered broker supports and which never decreases, and the release whose
- * defaults the cluster uses.
- */
+/** The cluster's feature level, which every registered broker supports and which never decreases. */
 export class ClusterFeatureLevel implements MetadataSection {
   #level: number;
-  /** Undefined while the level tells the release. */
+  /**
+   * The release whose defaults a broker of 0.5.0 uses, or undefined if the level tells it. It has no effect here. The
+   * founding record, the commands and the snapshots keep it exactly as 0.5.0 does, so that such a broker keeps its
+   * defaults beside this one, and after a rollback.
+   */
   #compatibility: string | undefined;
 
   constructor({ featureLevel = OLDEST_FEATURE_LEVEL, compatibility }: FoundingRecord) {
@@ -45,22 +44,18 @@ export class ClusterFeatureLevel implements MetadataSection {
       checkSupported(featureLevel);
       for (const { nodeId, incarnation } of sections.brokers.all.values())
         if (!incarnations.includes(incarnation)) throw raisedMeanwhile(nodeId);
-      // An upgrade keeps the defaults.
-      if (supports(featureLevel, features.compatibility)) this.#compatibility ??= compatibility ?? this.compatibility;
+      if (supports(featureLevel, features.compatibility))
+        this.#compatibility ??= compatibility ?? releaseAtLevel(this.#level);
       this.#level = Math.max(this.#level, featureLevel);
       // Brokers register the addresses that the former level has not stored.
       return { result: undefined, change: { ...NO_CHANGE, brokers: true } };
     },
     "set-compatibility": ({ release }: SetCompatibility, { sections }: ApplyContext): Applied<number> => {
       this.#compatibility = release;
-      // The defaults decide on permissions, which brokers remember for each version of the rules.
+      // Every replica must reach the access version that 0.5.0 reaches.
       return { result: sections.access.raiseVersion(), change: { ...NO_CHANGE, brokers: true } };
     },
   };
-
-  get compatibility(): string {
-    return this.#compatibility ?? releaseAtLevel(this.#level);
-  }
 
   get level(): number {
     return this.#level;
@@ -79,6 +74,11 @@ export class ClusterFeatureLevel implements MetadataSection {
     this.#compatibility = compatibility;
     this.#level = featureLevel;
   }
+}
+
+function releaseAtLevel(featureLevel: number): string {
+  if (featureLevel <= 9) return "0.3";
+  return featureLevel === 10 ? "0.4" : "0.5";
 }
 
 /**

@@ -5,8 +5,6 @@ import { type FieldTable, textField } from "../model/field-table.ts";
 export interface ServerIdentity {
   readonly product: string;
   readonly version: string;
-  /** The setting `amqp.livePrefetch`. */
-  readonly livePrefetch: boolean;
 }
 
 const CAPABILITIES = [
@@ -41,11 +39,7 @@ export const serverPropertiesOf = ({ product, version }: ServerIdentity, cluster
  * limit still counts for each consumer: other users of kombu, such as nameko, consume requests and replies on one
  * channel, and would deadlock with a shared one.
  */
-export function expectsLivePrefetch(
-  clientProduct: string,
-  { product, version, livePrefetch }: ServerIdentity,
-): boolean {
-  if (!livePrefetch) return false;
+export function expectsLivePrefetch(clientProduct: string, { product, version }: ServerIdentity): boolean {
   const [major = 0, minor = 0] = version.split(".").map(Number);
   return KOMBU_PRODUCTS.has(clientProduct) && (product !== "RabbitMQ" || major < 3 || (major === 3 && minor < 3));
 }

@@ -3,7 +3,6 @@
 import { QuireError, toQuireError } from "../../../base/errors.ts";
 import { KIB, queueLimits } from "../../../base/limits.ts";
 import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.ts";
-import { compactionOf } from "../../../base/topics/cleanup.ts";
 import type { PlainRecord } from "../../../server/routing/plain-record.ts";
 import { splitRecords } from "../../../server/routing/streams/write/split-records.ts";
 import { write } from "../../../server/routing/streams/write.ts";
@@ -45,7 +44,7 @@ export async function publishToTopic(
   const topic = routing.view.topic(queue.topic);
   // Dead letters are not checked earlier, and the leader refuses a write as a whole.
   const isOneByOne =
-    routing.dataPlane.parts.subscribers?.guards(queue.topic) === true &&
+    routing.dataPlane.parts.subscribers?.reads(queue.topic) === true &&
     messages.some((each) => topicRefusal(routing, queue, each) !== undefined);
   const bytesMax = isOneByOne ? 0 : Math.min(WRITE_BYTES, topic?.settings.batchBytesMax ?? WRITE_BYTES);
   const refusals = new Map<number, QuireError>();
@@ -106,14 +105,9 @@ export function recordsFor(
   queue: StoredQueueInfo,
   messages: readonly Published[],
 ): PlainRecord[] {
-  const { view, dataPlane } = routing;
-  const topic = queue.ownsTopic ? undefined : view.topic(queue.topic);
   // In a topic of MQTT, the key is the name under which devices get the message.
-  const isMapped = dataPlane.parts.subscribers?.reads(queue.topic) === true;
-  const needsKeys =
-    topic !== undefined &&
-    (routing.amqpConfig.keysInOnePartition || topic.partitions > 1 || compactionOf(topic.settings) !== undefined);
-  const isKeyed = isMapped || needsKeys;
+  const isMapped = routing.dataPlane.parts.subscribers?.reads(queue.topic) === true;
+  const isKeyed = isMapped || !queue.ownsTopic;
   return messages.map((published) => {
     const { value, headers } = published.record ?? recordOfMessage(published.message);
     const { routingKey } = published.message;
@@ -131,7 +125,7 @@ export function topicRefusal(
   published: Published,
 ): QuireError | undefined {
   const { subscribers } = routing.dataPlane.parts;
-  const job = subscribers?.guards(queue.topic) === true ? jobOf(routing, queue, published) : null;
+  const job = subscribers?.reads(queue.topic) === true ? jobOf(routing, queue, published) : null;
   if (job === null || hasLeftMqtt(routing, queue.vhost, published.message)) return undefined;
   return subscribers?.orderRefusal(
     { topic: queue.topic, key: bytesOf(published.message.routingKey), nowMs: routing.time.now().latestMs },
@@ -148,13 +142,11 @@ function jobOf(routing: AmqpRouting, queue: StoredQueueInfo, { message, delayMs 
 }
 
 function priorityOptions(
-  { dataPlane, amqpConfig }: AmqpRouting,
+  { dataPlane }: AmqpRouting,
   { rules, topic }: StoredQueueInfo,
   priority: number,
 ): Pick<JobOptions, "priority" | "demotion"> {
   // A topic with MQTT subscribers refuses priorities, and the declaration of a quorum queue has not asked for them.
-  const wouldRefuse = rules.type === "quorum" && dataPlane.parts.subscribers?.guards(topic) === true;
-  return amqpConfig.exactPriorities && !wouldRefuse
-    ? exactLevelOf(priority, rules)
-    : { priority: levelOf(priority, rules.priorityMax) };
+  const wouldRefuse = rules.type === "quorum" && dataPlane.parts.subscribers?.reads(topic) === true;
+  return wouldRefuse ? { priority: levelOf(priority, rules.priorityMax) } : exactLevelOf(priority, rules);
 }

@@ -2,7 +2,6 @@
 
 import { features } from "../../../base/feature-level.ts";
 import { limits } from "../../../base/limits.ts";
-import { formerly } from "../../../base/settings/compatibility.ts";
 import { duration, integer, yesOrNo } from "../../../base/settings/kinds.ts";
 import {
   type FurtherListener,
@@ -23,32 +22,6 @@ const settings = {
     max: limits.partitionsPerTopic,
     doc: "Partitions of a topic for which a Kafka client names no number.",
   }),
-  exactAcls: formerly(
-    yesOrNo({
-      default: true,
-      doc: "Whether Kafka clients need DESCRIBE_CONFIGS to read configurations, and CREATE on the cluster allows all topics.",
-    }),
-    {
-      changedIn: "0.5",
-      value: false,
-      change:
-        "As in Kafka, a Kafka client with restricted permissions needs describe-configs or alter to read " +
-        "configurations and quotas. create or all on the cluster lets it create every topic.",
-    },
-  ),
-  exactConfigs: formerly(
-    yesOrNo({
-      default: true,
-      doc: "Whether a topic's compression.type takes effect, and a max.message.bytes of 2 MiB allows records of that size.",
-    }),
-    {
-      changedIn: "0.5",
-      value: false,
-      change:
-        "As in Kafka, brokers compress the batches of Kafka producers as a topic's compression.type says, so its " +
-        "consumers need that codec. Setting max.message.bytes to its default of 2 MiB allows records above 1 MiB.",
-    },
-  ),
   initialRebalanceDelayMs: duration({
     default: 300,
     min: 0,

@@ -31,7 +31,7 @@ export const DROP_REASONS = [
   "retained_limit",
   /** The name has a character at which clients disconnect or stop reading. */
   "unreadable_name",
-  /** A later connection with the same will has published on its MQTT topic (`mqtt.orderWills`). */
+  /** A later connection with the same will has published on its MQTT topic. */
   "replaced_will",
   /** A message has not passed between MQTT and the exchange of `mqtt.exchange`. Its publisher may have been told. */
   "not_crossed",

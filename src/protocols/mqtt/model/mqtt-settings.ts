@@ -3,7 +3,6 @@
 import { isStoredName, STORED_NAMES } from "../../../base/access/access-names.ts";
 import { features } from "../../../base/feature-level.ts";
 import { KIB, MIB } from "../../../base/limits.ts";
-import { formerly } from "../../../base/settings/compatibility.ts";
 import { bytes, choice, duration, integer, origins, text, yesOrNo } from "../../../base/settings/kinds.ts";
 import {
   type CheckedConfig,
@@ -25,21 +24,12 @@ const settings = {
     doc: "Maximum number of unacknowledged messages that an MQTT client is sent. Its Receive Maximum can lower it.",
   }),
   // A Mosquitto bridge acknowledges and drops the messages beyond its own limit, which is 20 by default.
-  qos2InflightMax: formerly(
-    integer({
-      default: 20,
-      min: 1,
-      max: mqttLimits.inflight,
-      doc: "The same when a message with QoS 2 is sent to a client of MQTT 3.1.1, which cannot state its own limit.",
-    }),
-    {
-      changedIn: "0.5",
-      value: mqttLimits.inflight,
-      change:
-        "A client of MQTT 3.1.1 gets at most 20 messages with QoS 2 at a time. A Mosquitto bridge drops further ones.",
-      isSafer: true,
-    },
-  ),
+  qos2InflightMax: integer({
+    default: 20,
+    min: 1,
+    max: mqttLimits.inflight,
+    doc: "The same when a message with QoS 2 is sent to a client of MQTT 3.1.1, which cannot state its own limit.",
+  }),
   queuedMax: integer({
     default: 100_000,
     min: 1,
@@ -48,61 +38,10 @@ const settings = {
       "Maximum number of messages that wait in memory for a slow MQTT client. " +
       "The backlog of a persistent session does not count.",
   }),
-  strictMessages: formerly(
-    yesOrNo({
-      default: true,
-      doc: "Whether MQTT keeps control characters from subscribers, and obeys or refuses job options.",
-    }),
-    {
-      changedIn: "0.4",
-      value: false,
-      change:
-        "MQTT topics with control characters are refused, and so is a delay or priority on a record for MQTT " +
-        "subscribers. The expiry of MQTT messages also applies in queue groups.",
-    },
-  ),
   emojiNames: yesOrNo({
     default: true,
     doc: "Whether MQTT 3.1.1 subscribers get MQTT topics with emoji or other characters from U+FDD0 on.",
   }),
-  splitOverlaps: formerly(
-    yesOrNo({
-      default: true,
-      doc:
-        "Whether overlapping MQTT 5 subscriptions get one packet for each Subscription Identifier, " +
-        "instead of one for all.",
-    }),
-    {
-      changedIn: "0.4",
-      value: false,
-      change: "Overlapping MQTT 5 subscriptions get one packet for each Subscription Identifier, as Node-RED needs.",
-    },
-  ),
-  orderWills: formerly(
-    yesOrNo({
-      default: true,
-      doc: "Whether a message on the MQTT topic of a client's will cancels identical wills of earlier connections.",
-    }),
-    {
-      changedIn: "0.4",
-      value: false,
-      change:
-        "A client's first message on the MQTT topic of its will waits for all coordinators, " +
-        "and cancels identical wills of earlier connections.",
-      isSafer: true,
-    },
-  ),
-  privateBridges: formerly(
-    yesOrNo({
-      default: true,
-      doc: "Whether a Mosquitto bridge with `try_private` is treated as a bridge, and not as an ordinary client.",
-    }),
-    {
-      changedIn: "0.4",
-      value: false,
-      change: "A Mosquitto bridge receives retain flags, and does not get its own messages back.",
-    },
-  ),
   receiveMax: integer({
     default: 1_024,
     min: 1,
@@ -115,39 +54,6 @@ const settings = {
     max: 17 * MIB,
     doc: "Maximum size of a packet from an MQTT client. A message must also fit into a record of its topic.",
   }),
-  topicTakesPackets: formerly(
-    yesOrNo({
-      default: true,
-      doc: "Whether the topic `mqtt` is created with room for every packet that `mqtt.packetBytesMax` admits.",
-    }),
-    {
-      changedIn: "0.5",
-      value: false,
-      change: "A new topic `mqtt` takes messages of 2 MiB instead of 1 MiB.",
-    },
-  ),
-  announceRecordLimit: formerly(
-    yesOrNo({
-      default: true,
-      doc: "Whether CONNACK announces a smaller size than `mqtt.packetBytesMax` if a mapped topic takes no such records.",
-    }),
-    {
-      changedIn: "0.4",
-      value: false,
-      change: "CONNACK announces the packet size that fits into a record of every mapped topic, usually 1 MiB.",
-    },
-  ),
-  connackWhenUnavailable: formerly(
-    yesOrNo({
-      default: false,
-      doc: "Whether a CONNECT that fails for a transient reason gets a CONNACK, at which some MQTT clients give up.",
-    }),
-    {
-      changedIn: "0.4",
-      value: true,
-      change: "A CONNECT that fails for a transient reason is closed without a CONNACK, so that MQTT.js retries.",
-    },
-  ),
   sessionExpiryMsMax: duration({
     default: 30 * DAY_MS,
     min: 0,
@@ -176,17 +82,10 @@ const settings = {
       "Maximum number of MQTT connections of this broker. " +
       "They get at most three quarters of its limit of open files.",
   }),
-  strictSubscriptions: formerly(
-    yesOrNo({
-      default: false,
-      doc: "Whether an MQTT subscription needs one rule for all its MQTT topics. Otherwise it gets the allowed ones.",
-    }),
-    {
-      changedIn: "0.4",
-      value: true,
-      change: "A subscription that is wider than its rules, such as `#`, is granted and gets the allowed messages.",
-    },
-  ),
+  strictSubscriptions: yesOrNo({
+    default: false,
+    doc: "Whether an MQTT subscription needs one rule for all its MQTT topics. Otherwise it gets the allowed ones.",
+  }),
   // Closing is the default, because MQTT 3.1.1 cannot tell a client that an acknowledged message was not stored.
   deniedPublish: choice({
     default: "auto",
@@ -207,17 +106,6 @@ const settings = {
     lengthMax: 255,
     doc: "AMQP exchange that gets the messages of MQTT clients and passes its own to them, usually `amq.topic`.",
   }),
-  dottedFilters: formerly(
-    yesOrNo({
-      default: true,
-      doc: "Whether an MQTT filter with a dot gets the messages from AMQP that it gets in RabbitMQ.",
-    }),
-    {
-      changedIn: "0.5",
-      value: false,
-      change: "With `mqtt.exchange`, an MQTT filter with a dot, such as `spBv1.0/#`, also gets messages from AMQP.",
-    },
-  ),
   vhost: text({
     default: "/",
     lengthMin: 1,

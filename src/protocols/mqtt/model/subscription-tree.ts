@@ -18,11 +18,8 @@ export class SubscriptionTree<Value> {
   readonly #tree = new FilterTree<Value>();
   /** The filters with dots, by their `crossedFilterOf`. Undefined without `mqtt.exchange`. */
   readonly #dotted: FilterTree<Set<string>> | undefined;
-  /** `dottedFilters` can change while the broker runs, so `#dotted` is kept either way. */
-  readonly #config: MqttConfig;
 
   constructor(config: MqttConfig) {
-    this.#config = config;
     this.#dotted = config.exchange === "" ? undefined : new FilterTree();
   }
 
@@ -51,7 +48,7 @@ export class SubscriptionTree<Value> {
   /** Returns the values of all matching filters. */
   match({ name, hasCrossed }: Pick<StoredMessage, "name" | "hasCrossed">): Value[] {
     const found = this.#tree.match(name);
-    if (hasCrossed !== true || this.#dotted === undefined || !this.#config.dottedFilters) return found;
+    if (hasCrossed !== true || this.#dotted === undefined) return found;
     // A name from AMQP has no dot, so no filter is found twice.
     if (name.includes(".")) return found;
     for (const filters of this.#dotted.match(name))

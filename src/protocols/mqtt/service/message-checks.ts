@@ -35,12 +35,12 @@ export const BRIDGE_STATES = "$SYS/broker/connection/";
 const isReserved = (name: string): boolean =>
   name.startsWith("$") && (name.startsWith("$share/") || (name.startsWith("$SYS/") && !name.startsWith(BRIDGE_STATES)));
 
-export function nameRefusal({ mqttBroker }: MqttRouting, name: string): QuireError | undefined {
-  if (mqttBroker.config.strictMessages && UNWANTED_CHARACTER.test(name)) {
+export function nameRefusal(name: string): QuireError | undefined {
+  if (UNWANTED_CHARACTER.test(name)) {
     return new QuireError(
       "INVALID_NAME",
       `the MQTT topic ${shown(name)} has a control character or noncharacter, ` +
-        "at which subscribers disconnect (mqtt.strictMessages); remove it",
+        "at which subscribers disconnect; remove it",
     );
   }
   if (!isReserved(name)) return textRefusal("name", name);
@@ -74,7 +74,7 @@ function recordLimitOf(routing: MqttRouting, topic: string): number {
  */
 export function raisedRecordBytesMax({ mqttBroker: { config } }: MqttRouting): number | undefined {
   const recordBytesMax = Math.min(limits.largeRecordBytes, config.packetBytesMax + RECORD_OVERHEAD_BYTES);
-  return config.topicTakesPackets && recordBytesMax > limits.recordBytes ? recordBytesMax : undefined;
+  return recordBytesMax > limits.recordBytes ? recordBytesMax : undefined;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { type Permission, waivable } from "../../../base/access/access.ts";
+import type { Permission } from "../../../base/access/access.ts";
 import type { ClusterView } from "../../../core/cluster/view.ts";
 import { DEFAULT_MQTT_TOPIC } from "../model/mapping.ts";
 import { mqttOf } from "../state/mappings/mqtt-mappings.ts";
@@ -9,5 +9,5 @@ import { mqttOf } from "../state/mappings/mqtt-mappings.ts";
 export function toDeleteTopic(view: ClusterView, topic: string): Permission[] {
   if (topic !== DEFAULT_MQTT_TOPIC || mqttOf(view).defaultPartitions === 0) return [];
   const why = `topic ${topic} holds MQTT's backlogs and retained messages, which "quire mqtt" deletes`;
-  return [waivable({ operation: "alter", resource: "cluster", name: "", why })];
+  return [{ operation: "alter", resource: "cluster", name: "", why }];
 }

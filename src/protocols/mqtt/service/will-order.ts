@@ -149,5 +149,5 @@ const unsettled = (): QuireError =>
   new QuireError(
     "DEADLINE",
     `a message on the MQTT topic of the client's will has waited ${mqttLimits.requestMs} ms for a coordinator that ` +
-      'may have an earlier will (mqtt.orderWills); "quire cluster status" shows what is missing',
+      'may have an earlier will; "quire cluster status" shows what is missing',
   );

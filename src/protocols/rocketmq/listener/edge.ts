@@ -15,8 +15,6 @@ import type {
 
 export interface RocketmqSettings {
   readonly autoCreateTopics: boolean;
-  /** It changes with `compatibility` while the broker runs. */
-  readonly brokerProperties: () => boolean;
   readonly vipChannel: boolean;
   readonly delayLevels: readonly number[];
   readonly transactionCheckAfterMs: number;

@@ -29,7 +29,7 @@ export async function sendHalf(
   call: RocketmqCall,
 ): Promise<string> {
   const headers = [...plain.headers];
-  if (settings.brokerProperties()) addHeader(headers, RocketmqHeader.isTransactional, "true");
+  addHeader(headers, RocketmqHeader.isTransactional, "true");
   const record = { ...plain, headers };
   await call.turn({ requestsPerSecond: 1, recordsInPerSecond: 1, bytesInPerSecond: bytesOfRecords([record]) });
   await call.require([{ operation: "write", resource: "topic", name: topic }]);

@@ -1,6 +1,5 @@
 /** The listeners and the settings of RocketMQ. */
 import { features } from "../../../base/feature-level.ts";
-import { formerly } from "../../../base/settings/compatibility.ts";
 import { duration, integer, yesOrNo } from "../../../base/settings/kinds.ts";
 import {
   type FurtherListener,
@@ -29,17 +28,6 @@ const settings = {
     default: false,
     doc: "Whether a missing topic is created when a RocketMQ client asks for its route.",
   }),
-  brokerProperties: formerly(
-    yesOrNo({
-      default: true,
-      doc: "Whether Remoting consumers get the properties `TRAN_MSG`, `DELAY`, `CLUSTER`, `MSG_REGION` and `TRACE_ON`.",
-    }),
-    {
-      changedIn: "0.5",
-      value: false,
-      change: "Remoting messages keep `TRAN_MSG` and `DELAY`, which take effect again if a consumer sends them on.",
-    },
-  ),
   vipChannel: yesOrNo({
     default: false,
     doc: "Whether the broker also listens two ports below `rocketmq.remotingListen`, for Java clients before 4.5.1.",

@@ -51,14 +51,6 @@ function brokerCalls(routing: Routing) {
       answer: (request: { readonly nodeId: NodeId; readonly state: BrokerState } & RemovalOptions) =>
         setBrokerState(routing, request),
     }),
-    setCompatibility: peers.define({
-      kind: "set-compatibility",
-      to: "controller",
-      feature: features.compatibility,
-      subject: features.compatibility.subject,
-      ...alters,
-      answer: ({ release }: { readonly release: string }) => admin.setCompatibility(release),
-    }),
     checkRemoval: peers.define({
       kind: "check-removal",
       ...operation,

@@ -55,7 +55,7 @@ export function collecting<Value>(problems: Problem[], read: () => Value): Value
 
 /** Generators write null for a value that is not set. That may mean "keep it" or "remove it", but rarely the text. */
 function spellingOf(tree: Tree & { kind: "scalar" }, name: string): string {
-  if (tree.mayBeText) return tree.text;
+  if (tree.value !== null) return tree.text;
   throw new LineError(
     tree.line,
     `${name} is null; give a value or leave it out, and put the text ${tree.text} in quotes if you mean that`,

@@ -19,7 +19,7 @@ export class LineError extends Error {
 
 /** `size` counts the values and characters after the expansion of aliases. */
 export type Tree = { readonly line: number; readonly size: number; readonly depth: number } & (
-  | { readonly kind: "scalar"; readonly text: string; readonly value: unknown; readonly mayBeText: boolean }
+  | { readonly kind: "scalar"; readonly text: string; readonly value: unknown }
   | { readonly kind: "list"; readonly items: readonly Tree[] }
   | { readonly kind: "map"; readonly fields: ReadonlyMap<string, Tree> }
   | { readonly kind: "empty" }
@@ -29,13 +29,8 @@ const SIZE_MAX = 100_000_000;
 const VALUE_SIZE = 20;
 const DEPTH_MAX = 100;
 
-export interface YamlOptions {
-  /** Whether an unquoted `null` is accepted as a text, as in release 0.3.0. */
-  readonly readsNullAsText?: boolean;
-}
-
 /** @throws LineError */
-export function yamlTree(text: string, options: YamlOptions = {}): Tree {
+export function yamlTree(text: string): Tree {
   const lineCounter = new LineCounter();
   // Pretty errors would quote lines, which may hold a password. The parser's own search for duplicate keys takes
   // quadratic time.
@@ -47,7 +42,7 @@ export function yamlTree(text: string, options: YamlOptions = {}): Tree {
     resolveKnownTags: false,
   });
   const error = document.errors[0] ?? document.warnings[0];
-  if (error === undefined) return new TreeBuilder(lineCounter, options).treeOf(document.contents, 1);
+  if (error === undefined) return new TreeBuilder(lineCounter).treeOf(document.contents, 1);
   const { line } = lineCounter.linePos(error.pos[0]);
   if (error.code === "MULTIPLE_DOCS")
     throw new LineError(line, "a second document begins here; remove the ---, or use two files");
@@ -59,12 +54,10 @@ export function yamlTree(text: string, options: YamlOptions = {}): Tree {
 
 class TreeBuilder {
   readonly #lines: LineCounter;
-  readonly #options: YamlOptions;
   /** Has only finished values, so no value can contain itself. */
   readonly #anchors = new Map<string, Tree>();
 
-  constructor(lines: LineCounter, options: YamlOptions) {
-    this.#options = options;
+  constructor(lines: LineCounter) {
     this.#lines = lines;
   }
 
@@ -82,11 +75,10 @@ class TreeBuilder {
     let tree: Tree;
     if (isScalar(node)) {
       const { source: text, value } = node;
-      const mayBeText = value !== null || this.#options.readsNullAsText === true;
       tree =
         value === null && text === ""
           ? this.treeOf(null, line)
-          : { kind: "scalar", text, value, mayBeText, line, size: VALUE_SIZE + text.length, depth: 1 };
+          : { kind: "scalar", text, value, line, size: VALUE_SIZE + text.length, depth: 1 };
     } else if (isSeq(node)) {
       const items = node.items.map((item) => this.treeOf(item, this.#lineOf(item, line)));
       tree = { kind: "list", items, ...measured(line, items) };

@@ -42,16 +42,3 @@ test("a retention time of one second empties a topic, and the former time then k
   await cluster.clock.advance(10 * MINUTE_MS);
   assert.deepEqual(await kept(), ["new"]);
 });
-
-test("a cluster of 0.4 keeps records for the segment age, until it adopts the new default", async (t) => {
-  const { cluster, quire, topic, kept } = await clusterWith(t);
-  await quire.admin.setCompatibility("0.4");
-  await topic.create({ partitions: 1, settings: { retentionMs: MINUTE_MS } });
-  await topic.send("old");
-  await cluster.clock.advance(10 * MINUTE_MS);
-  assert.deepEqual(await kept(), ["old"]);
-
-  await quire.admin.setCompatibility("0.5");
-  await cluster.clock.advance(2 * MINUTE_MS);
-  assert.deepEqual(await kept(), []);
-});

@@ -126,9 +126,6 @@ export const upgrades: Guide = {
     run("quire cluster status", { prints: /quire cluster upgrade/ }),
     run("quire cluster upgrade", { prints: /feature level/i }),
     check("no upgrade is left", "quire cluster status", /^(?![\s\S]*quire cluster upgrade)/),
-    run("quire cluster compatibility", { prints: /^.*0\.4[\s\S]*0\.5/ }),
-    run("quire cluster compatibility --set"),
-    check("the value is stored", "quire cluster compatibility", /^.*0\.5/),
     check("the record is kept", "quire consume orders --to-end", /^order-1$/m),
   ],
   omissions: [

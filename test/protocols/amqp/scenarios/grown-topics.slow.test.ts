@@ -130,22 +130,14 @@ test("a stream consumer that resumes before a fence gets all messages of the chi
     assert.deepEqual(consumer.values, numbers(30).slice(7));
   }));
 
-for (const [flags, key] of [
-  [{}, undefined],
-  [{ "amqp-keys-in-one-partition": "true" }, "q"],
-] as const)
-  test(`with ${JSON.stringify(flags)}, a record in the only partition of an adopted topic has the key ${key}`, () =>
-    Scenario.run(
-      async (scenario, client) => {
-        const queue = await ScenarioQueue.declare(scenario, "q", ADOPTED);
-        await queue.publish([1]);
-        const keys: unknown[] = [];
-        for await (const record of client.topic.read({ from: "earliest", to: "latest" })) keys.push(record.key);
-        assert.deepEqual(keys, [key]);
-      },
-      {},
-      { flags },
-    ));
+test("a record in the only partition of an adopted topic has the routing key as its key", () =>
+  Scenario.run(async (scenario, client) => {
+    const queue = await ScenarioQueue.declare(scenario, "q", ADOPTED);
+    await queue.publish([1]);
+    const keys: unknown[] = [];
+    for await (const record of client.topic.read({ from: "earliest", to: "latest" })) keys.push(record.key);
+    assert.deepEqual(keys, ["q"]);
+  }));
 
 test("a stream consumer that starts an hour ago gets the last hour from a broker with a wrong clock", () =>
   Scenario.run(async (scenario, { topic }) => {

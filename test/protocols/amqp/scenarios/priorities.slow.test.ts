@@ -104,16 +104,3 @@ test("drop-head drops the oldest messages of one level, and the others keep thei
     assert.deepEqual(valuesOf(await queue.getAll(far)), [250, 235, 230]);
     assert.deepEqual(valuesOf(await dead.getAll(far)), [240, 255]);
   }));
-
-test("without amqp.exactPriorities, both kinds of queues keep the order of release 0.3.0", () =>
-  Scenario.run(
-    async (scenario) => {
-      for (const [name, table] of Object.entries({ a: { "x-queue-type": "quorum" }, b: { "x-max-priority": 10 } })) {
-        const queue = await ScenarioQueue.declare(scenario, name, table);
-        for (const priority of [9, 10]) await queue.publish([priority], { priority });
-        assert.deepEqual(valuesOf(await queue.getAll()), [9, 10]);
-      }
-    },
-    {},
-    { flags: { "amqp-exact-priorities": "false" } },
-  ));

@@ -36,7 +36,7 @@ const run = (script: (stage: Stage) => Promise<void>, { failsFast = true } = {})
       await script({ scenario, queue, broker, client, publish });
     },
     {},
-    { listeners: ["amqp"], flags: failsFast ? { "clients-fail-fast": "true" } : {} },
+    { listeners: ["amqp"], flags: failsFast ? {} : { "clients-fail-fast": "false" } },
   );
 
 test("a publisher whose broker loses its link to the queue's leader is confirmed within three seconds", () =>
@@ -62,7 +62,7 @@ test("a broker that is cut off nacks after ten seconds of silence, and from then
     }
   }));
 
-test("by default, a confirm outlasts twenty seconds in which its broker is cut off", () =>
+test("without clients.failFast, a confirm outlasts twenty seconds in which its broker is cut off", () =>
   run(
     async ({ scenario, broker, publish }) => {
       const heal = cutOff(scenario, broker);
@@ -74,7 +74,7 @@ test("by default, a confirm outlasts twenty seconds in which its broker is cut o
     { failsFast: false },
   ));
 
-test("by default, a connection outlasts a disk that hangs for half a minute", () =>
+test("without clients.failFast, a connection outlasts a disk that hangs for half a minute", () =>
   run(
     async ({ scenario, broker, client, publish }) => {
       broker.disk.hang(30 * SECOND_MS);

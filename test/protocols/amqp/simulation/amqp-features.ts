@@ -11,7 +11,6 @@ export const amqpFeatures: readonly Feature[] = [
     name: "amqp publisher",
     writes: true,
     listeners,
-    flags: { "amqp-keys-in-one-partition": "true" },
     paths: ["amqp: confirms"],
     cast: publisher,
   },

@@ -80,8 +80,8 @@ export const amqpMutants: readonly Mutant[] = [
     ["amqp publisher", "growth", "ordered queue group"],
     mutant("the records in the only partition of an adopted topic have no keys", [
       "protocols/amqp/service/topic-publish.ts",
-      "routing.amqpConfig.keysInOnePartition",
-      "false",
+      "isMapped || !queue.ownsTopic",
+      "isMapped || (!queue.ownsTopic && routing.view.topic(queue.topic)?.partitions !== 1)",
     ]),
   ),
 ];

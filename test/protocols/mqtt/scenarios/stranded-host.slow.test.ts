@@ -19,5 +19,5 @@ test("a broker that has long been cut off ends a CONNECT within a second", () =>
       assertBetween(scenario.nowMs - beganMs, 0, SECOND_MS);
     },
     {},
-    { listeners: ["mqtt"], flags: { "clients-fail-fast": "true" } },
+    { listeners: ["mqtt"] },
   ));

@@ -24,18 +24,6 @@ test("a name with a line break is refused from a device, and skipped if it is st
     );
   }));
 
-test("without mqtt.strictMessages, subscribers get any name, and a delayed record at once", () =>
-  MqttScenario.run(
-    async (mqtt) => {
-      const device = await mqtt.raw();
-      await device.subscribe("a/#");
-      await device.publish("a/\r\n", "odd");
-      await mqtt.client.quire.topic("mqtt", { serializer: text }).send("early", { key: "a/b", delayMs: 60_000 });
-      assert.deepEqual(await mqtt.payloads(device), ["odd", "early"]);
-    },
-    { flags: { "mqtt-strict-messages": "false" } },
-  ));
-
 test("the expiry of a job holds on every broker, although its record stays as it was sent", () =>
   MqttScenario.run(async (mqtt) => {
     const { scenario, client } = mqtt;

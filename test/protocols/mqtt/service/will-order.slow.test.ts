@@ -70,20 +70,6 @@ test("a newcomer neither ends an open connection with its will, nor touches the 
     await twin.ping();
   }));
 
-test("without mqtt.orderWills, a connection keeps its will, although a newcomer with the same one is online", () =>
-  MqttScenario.run(
-    async (mqtt) => {
-      const watcher = await watching(mqtt);
-      const former = await mqtt.raw(1, { clientId: "returns", ...willOf("offline") });
-      await mqtt.raw(3, { keepalive: 5, ...willOf("offline") });
-      mqtt.broker(1).process?.die();
-      await former.ended();
-      await mqtt.raw(2, { clientId: "returns", ...willOf("offline") });
-      assert.deepEqual(await statesAfterReturn(mqtt, watcher), ["online", "offline", "offline"]);
-    },
-    { flags: { "mqtt-order-wills": "false" } },
-  ));
-
 /** Connects the device again, and returns what a subscriber gets until every former will is due. */
 async function statesAfterReturn(mqtt: MqttScenario, watcher: RawClient, meanwhile = () => {}): Promise<string[]> {
   const device = await mqtt.raw(2, willOf("offline"));

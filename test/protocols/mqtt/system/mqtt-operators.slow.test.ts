@@ -9,7 +9,9 @@ import { Stubs } from "../../../support/stubs.ts";
 import { until } from "../../../support/until.ts";
 import { MqttCluster } from "../support/mqtt-cluster.ts";
 
-const ODD = "\u001b[2J\u009b\u202e<img>&?/..";
+/** The MQTT topic of a message cannot have control characters. */
+const ODD_NAME = "\u202e<img>&?/..";
+const ODD = `\u001b[2J\u009b${ODD_NAME}`;
 const LASTING = { clean: false, properties: { sessionExpiryInterval: 3_600 } };
 
 let cluster: MqttCluster;
@@ -27,35 +29,27 @@ before(async () => {
   cluster = await MqttCluster.start({
     brokers: 1,
     http: true,
-    flags: [
-      ...STEADY_LEADERS,
-      "--mqtt-strict-messages",
-      "false",
-      "--auth-mode",
-      "optional",
-      "--auth-allow-plaintext",
-      "true",
-    ],
+    flags: [...STEADY_LEADERS, "--auth-mode", "optional", "--auth-allow-plaintext", "true"],
   });
   const away = await cluster.raw(1, { ...LASTING, clientId: "007" });
   for (const filter of ["a/#", "$share/g/a/#"]) await away.subscribe(filter);
   await away.disconnect();
   const odd = await cluster.raw(1, {
     clientId: ODD,
-    will: { topic: ODD, payload: Buffer.from(ODD) },
+    will: { topic: ODD_NAME, payload: Buffer.from(ODD) },
     properties: { maximumPacketSize: 200 },
   });
-  for (const filter of [ODD, "a/long"]) await odd.subscribe(filter);
+  for (const filter of [ODD_NAME, "a/long"]) await odd.subscribe(filter);
   const payloads = {
     "a/json": '{"celsius":21}',
     "a/bytes": Buffer.from([255, 0]),
     "a/long": "€".repeat(900),
-    [`a/${ODD}`]: ODD,
+    [`a/${ODD_NAME}`]: ODD,
   };
   const properties = { contentType: ODD, userProperties: { [ODD]: ODD } };
   for (const [name, payload] of Object.entries(payloads))
     await odd.publish(name, payload, { retain: true, properties });
-  await odd.publish(ODD, "echo", { qos: 0 });
+  await odd.publish(ODD_NAME, "echo", { qos: 0 });
   await odd.receive();
   const admin = (await cluster.brokers.connect()).mqtt();
   await until(
@@ -76,7 +70,7 @@ test("the commands show sessions, messages and losses, and print no control char
   assert.match(await output("mqtt groups"), /\$share\/g\/a\/# +1 +0 +4/);
   assert.match(await output("mqtt group $share/g/a/#"), /007 +offline/);
   assert.match(await output("mqtt retained"), /\(hex\) ff00.*celsius.*€…/s);
-  assert.match(await output(`mqtt message a/${ODD}`), /Content type.*Property/s);
+  assert.match(await output(`mqtt message a/${ODD_NAME}`), /Content type.*Property/s);
   assert.equal(await output("mqtt message a/json --raw"), '{"celsius":21}');
   assert.equal(JSON.parse(await output("mqtt message a/bytes --json")).payloadBase64, "/wA=");
   for (const line of ["client none", "message none", "group none", "delete-session none"])

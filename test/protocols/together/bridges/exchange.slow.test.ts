@@ -77,20 +77,6 @@ test("a filter with a dot gets the messages from AMQP that RabbitMQ gives it, an
   for (const device of devices) assert.deepEqual(seenBy(device).sort(), ["v1.0/a up", "v1/0/a down"]);
 });
 
-test("a filter with a dot gets no message from AMQP while the cluster has the compatibility 0.4", async () => {
-  await using stage = await startStage([], 1, ON);
-  const { admin } = stage;
-  await admin.quire.admin.setCompatibility("0.4");
-  const devices = [await watch(admin, "v1.0/#"), await admin.mqtt(persistent("stored"))];
-  await devices[1]?.subscribe("v1.0/#");
-  for (const release of ["0.4", "0.5", "0.4"]) {
-    await admin.quire.admin.setCompatibility(release);
-    await send(admin, "v1.0.a", "down");
-    await stage.settle();
-    for (const device of devices) assert.deepEqual(seenBy(device), release === "0.5" ? ["v1/0/a down"] : [], release);
-  }
-});
-
 test("the first message of a cluster may be as large as later ones, although the topic of MQTT is still missing", async () => {
   await using stage = await startStage([], 1, ON);
   assert.ok((await stage.admin.quire.topics()).every(({ name }) => name !== "mqtt"));

@@ -51,15 +51,6 @@ async function checkWithdrawal(path: Path, rule: string, how: "denied" | "remove
   assert.deepEqual([await arrived(), await suspended()], [true, []], `${what}, and restored`);
 }
 
-async function checkWaiver(path: Path, rule: string, how: "denied" | "removed"): Promise<void> {
-  await using stage = await startStage(rulesOf(path), 1, { "auth.strictRules": false });
-  const { send, arrived } = await path.open(stage);
-  await (how === "denied" ? stage.shop.addRules(`deny ${rule}`) : stage.shop.removeRules(rule));
-  await unlessRefused(() => send?.());
-  await stage.settle();
-  assert.equal(await arrived(), how === "removed", `${rule} is ${how} without auth.strictRules`);
-}
-
 for (const [name, path] of Object.entries(paths)) {
   test(`${name} works only while its user has the permissions`, async () => {
     assert.equal(await arrives(path), true, "all is allowed");
@@ -67,9 +58,6 @@ for (const [name, path] of Object.entries(paths)) {
       assert.equal(await arrives(path, `deny ${rule}`), false, `${rule} is denied`);
       await checkWithdrawal(path, rule, path.needs.includes(rule) ? "removed" : "denied");
     }
-    const waivable = path.waivable ?? (path.route && path.needs[0]);
-    if (waivable !== undefined)
-      for (const how of ["removed", "denied"] as const) await checkWaiver(path, waivable, how);
   });
 }
 

@@ -18,8 +18,6 @@ export interface Path {
   readonly setUp?: readonly string[];
   /** For a route: whether a refused message waits in the broker, or stays with its publisher. */
   readonly route?: "waits" | "nacks";
-  /** A rule that release 0.3.0 did not need. For a route, the default is its first one. */
-  readonly waivable?: string;
   /** Prepares the path as the user `shop`. */
   open(stage: Stage): Promise<{ send?(): unknown; arrived(): boolean | Promise<boolean> }>;
 }
@@ -311,7 +309,6 @@ export const paths: Readonly<Record<string, Path>> = {
   },
   "Result of a flow's child": {
     needs: ["read topic from", "read topic to"],
-    waivable: "read topic from",
     setUp: ["read group g"],
     async open({ admin, shop }) {
       let result: unknown;

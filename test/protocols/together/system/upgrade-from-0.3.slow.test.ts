@@ -121,9 +121,7 @@ step("the level rises only when all brokers are upgraded, and the client of 0.3.
     /^(9|FEATURE_LEVEL_UNSUPPORTED)$/,
   );
   await restart(3, "this");
-  assert.equal((await quire.admin.compatibility()).release, "0.3");
   await command(["cluster", "upgrade"]);
-  assert.equal((await quire.admin.compatibility()).release, "0.3", "an upgrade keeps the defaults");
   assert.equal((await quire.cluster()).featureLevel, NEWEST_FEATURE_LEVEL);
   await round(old, 2);
 });

@@ -60,7 +60,6 @@ test("a cluster of 0.4.0 keeps its records and state of every kind through a rol
   await restart(3, "this");
   await assert.rejects(quire.admin.startVerification(), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
   assert.equal(await old.raiseFeatureLevel(), NEWEST_FEATURE_LEVEL);
-  assert.equal((await quire.admin.compatibility()).release, "0.4", "an upgrade keeps the defaults");
   await forEachKind((kind) => kind.use(site(old, 3), 3));
   await load.stop();
 

@@ -11,7 +11,6 @@ test("the requests to the controller keep their JSON, route, feature level and p
     defineControllerCalls,
     `
 operations {"kind":"set-broker-state","nodeId":2,"state":"active"} | controller | writes | 6 | alter cluster
-operations {"kind":"set-compatibility","release":"0.4"} | controller | writes | 11 | alter cluster
 operations {"kind":"check-removal","nodeId":2} | controller | reads | 6 | alter cluster
 operations {"kind":"broker-progress","nodeId":2} | controller | reads | 6 | describe cluster
 operations {"kind":"start-moves","moves":[],"pin":true} | controller | writes | 6 | alter cluster

@@ -29,7 +29,6 @@ const CALLS: readonly Call[] = [
     run: (quire) => quire.topic(TOPIC).update({ partitions: 2, keepOrder: true }),
   },
   { name: "a verification", level: features.verification.level, run: (quire) => quire.admin.startVerification() },
-  { name: "a compatibility", level: features.compatibility.level, run: (quire) => quire.admin.setCompatibility("0.4") },
 ];
 
 const RISE: Call = { name: "the rise", level: NEWEST_FEATURE_LEVEL, run: (quire) => quire.raiseFeatureLevel() };

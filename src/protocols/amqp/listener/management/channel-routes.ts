@@ -16,19 +16,16 @@ export const channelRoutes: Routes = {
   },
   async "GET channels/:name"(request) {
     const { name } = request.at;
-    const [channel] = await visibleChannels(request, (each) => channelDetails(each, request).name === name);
+    const [channel] = await visibleChannels(request, (each) => channelDetails(each).name === name);
     if (channel === undefined) throw notFound(`no channel ${shown(name)}`);
-    return withColumns(channelJson(channel, request), request.query);
+    return withColumns(channelJson(channel), request.query);
   },
 };
 
 type Selection = (channel: ListedChannel) => boolean;
 
 const listChannels = async (request: ApiRequest, matches: Selection): Promise<Answer> =>
-  await listedByName(
-    await mapInTurns(laneOf(request), await visibleChannels(request, matches), (each) => channelJson(each, request)),
-    request,
-  );
+  await listedByName(await mapInTurns(laneOf(request), await visibleChannels(request, matches), channelJson), request);
 
 async function visibleChannels(request: ApiRequest, matches: Selection): Promise<ListedChannel[]> {
   const { routing, vhost, call } = request;
@@ -41,16 +38,8 @@ async function visibleChannels(request: ApiRequest, matches: Selection): Promise
   );
 }
 
-function channelJson(channel: ListedChannel, request: ApiRequest) {
-  const {
-    name,
-    number,
-    node,
-    user,
-    connection_name: connection,
-    peer_host,
-    peer_port,
-  } = channelDetails(channel, request);
+function channelJson(channel: ListedChannel) {
+  const { name, number, node, user, connection_name: connection, peer_host, peer_port } = channelDetails(channel);
   return {
     name,
     number,

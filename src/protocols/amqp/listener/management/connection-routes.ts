@@ -21,7 +21,7 @@ import type { ListedConnection } from "../../service/listed-channels.ts";
 import type { ListedConsumer } from "../../service/listed-consumers.ts";
 import { type Answer, NO_CONTENT } from "./http-problem.ts";
 import { listed, listedByName, withColumns } from "./list-query.ts";
-import { ALTER_CLUSTER, type ApiRequest, DESCRIBE_CLUSTER, isExact, laneOf, may, type Routes } from "./route.ts";
+import { ALTER_CLUSTER, type ApiRequest, DESCRIBE_CLUSTER, laneOf, may, type Routes } from "./route.ts";
 
 const PAGE = 1_000;
 /** The name of a client without a login. */
@@ -156,14 +156,20 @@ async function listConsumers(request: ApiRequest): Promise<Answer> {
     may(request, onVhost("describe", queue.vhost)) && may(request, onQueue("describe", queue));
   const lane = laneOf(request);
   const consumers = await filterInTurns(lane, await routing.amqp.temporary.listConsumers(vhost, call), isVisible);
-  return await listed(await mapInTurns(lane, consumers, (each) => consumerJson(each, request)), request);
+  return await listed(await mapInTurns(lane, consumers, consumerJson), request);
 }
 
 /** Only the leader of a queue knows which single consumer is active, so all count as active. */
-function consumerJson(
-  { queue, tag, noAck, exclusive, prefetch, timeoutMs, arguments: table, ...owner }: ListedConsumer,
-  request: ApiRequest,
-) {
+function consumerJson({
+  queue,
+  tag,
+  noAck,
+  exclusive,
+  prefetch,
+  timeoutMs,
+  arguments: table,
+  ...owner
+}: ListedConsumer) {
   return {
     queue,
     consumer_tag: tag,
@@ -173,26 +179,22 @@ function consumerJson(
     consumer_timeout: timeoutMs,
     arguments: table,
     active: true,
-    channel_details: channelDetails(owner, request),
+    channel_details: channelDetails(owner),
   };
 }
 
-export function channelDetails(
-  {
-    nodeId,
-    address,
-    connectionId,
-    channel,
-    user,
-  }: Pick<ListedConsumer, "nodeId" | "address" | "connectionId" | "channel" | "user">,
-  request: ApiRequest,
-) {
-  const connection = isExact(request) ? connectionId : address;
+export function channelDetails({
+  nodeId,
+  address,
+  connectionId,
+  channel,
+  user,
+}: Pick<ListedConsumer, "nodeId" | "address" | "connectionId" | "channel" | "user">) {
   const { host, port } = splitAddress(address);
   return {
-    name: `${connection} (${channel})`,
+    name: `${connectionId} (${channel})`,
     number: channel,
-    connection_name: connection,
+    connection_name: connectionId,
     node: nodeName(nodeId),
     peer_host: host,
     peer_port: port,

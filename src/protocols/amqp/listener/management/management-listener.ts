@@ -18,7 +18,7 @@ import { messageRoutes } from "./message-routes.ts";
 import { nodeRoutes } from "./node-routes.ts";
 import { queueRoutes } from "./queue-routes.ts";
 import { readJson } from "./read-json.ts";
-import { ALTER_CLUSTER, findRoute, isExact, type ManagedBroker, type Routes } from "./route.ts";
+import { ALTER_CLUSTER, findRoute, type ManagedBroker, type Routes } from "./route.ts";
 import { topologyRoutes } from "./topology-routes.ts";
 import { userRoutes } from "./user-routes.ts";
 
@@ -84,7 +84,7 @@ class ManagementApi {
       return await this.#answer(request);
     } catch (thrown) {
       const isDenial = thrown instanceof QuireError && thrown.status === "PERMISSION_DENIED";
-      if (isDenial && isExact(this.#options)) return denied(thrown.message, request.headers.authorization);
+      if (isDenial) return denied(thrown.message, request.headers.authorization);
       throw thrown;
     }
   }

@@ -104,7 +104,4 @@ export const ALTER_CLUSTER: Permission = { operation: "alter", resource: "cluste
 export const may = ({ call }: ApiRequest, permission: Permission): boolean =>
   call.permissions?.allows(permission) ?? true;
 
-/** Whether the answers are those of RabbitMQ where release 0.4.0 gave others. */
-export const isExact = ({ routing }: ManagedBroker): boolean => routing.amqpConfig.exactManagement;
-
 export const laneOf = ({ routing, call }: ApiRequest): Lane => routing.scheduler.of(call);

@@ -33,7 +33,7 @@ import { amqpOf } from "../../state/local-amqp.ts";
 import { type Answer, badRequest, declared, NO_CONTENT, notFound, ok } from "./http-problem.ts";
 import { listed, listedByName, withColumns } from "./list-query.ts";
 import { QueueSums, visitQueues } from "./queue-sums.ts";
-import { type ApiRequest, entryOf, isExact, laneOf, oneOf, type Routes } from "./route.ts";
+import { type ApiRequest, entryOf, laneOf, oneOf, type Routes } from "./route.ts";
 
 const REPORTED_MAX = 10;
 
@@ -115,12 +115,7 @@ export const topologyRoutes: Routes = {
     await request.routing.amqp.topology.unbind(await existingBinding(request), request).then(() => NO_CONTENT),
 
   "GET policies/:vhost?": async (request) =>
-    await listSorted(
-      await visible(request, "policy"),
-      policyJson,
-      request,
-      isExact(request) ? comparePolicies : compareNames,
-    ),
+    await listSorted(await visible(request, "policy"), policyJson, request, comparePolicies),
   "GET policies/:vhost/:name": (request) => withColumns(policyJson(existingPolicy(request)), request.query),
   async "PUT policies/:vhost/:name"(request) {
     const { routing, at, body, call } = request;
@@ -192,7 +187,7 @@ const exchangeStatus = (exchange: ExchangeSpec, { routing }: ApiRequest) =>
 async function vhostsJson(request: ApiRequest) {
   const defaults = { description: "", tags: [], default_queue_type: "classic" };
   const vhosts = await visible(request, "vhost");
-  if (isExact(request)) vhosts.sort((a, b) => (a.name < b.name ? -1 : 1));
+  vhosts.sort((a, b) => (a.name < b.name ? -1 : 1));
   const hasStats = request.query.get("disable_stats") !== "true";
   const sums = new Map(hasStats ? vhosts.map(({ name }) => [name, new QueueSums()]) : []);
   if (hasStats) await visitQueues(request, (queue) => sums.get(queue.vhost)?.add(queue));
@@ -300,7 +295,7 @@ function compareBindings(a: BindingSpec, b: BindingSpec): number {
 async function listBindings(request: ApiRequest, matches: (binding: BindingSpec) => boolean): Promise<Answer> {
   const lane = laneOf(request);
   const bindings = await visibleBindings(request, matches);
-  const sorted = isExact(request) ? await sortInTurns(lane, bindings, compareBindings) : bindings;
+  const sorted = await sortInTurns(lane, bindings, compareBindings);
   return await listed(await mapInTurns(lane, sorted, keyedJson), request);
 }
 

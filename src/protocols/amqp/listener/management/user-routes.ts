@@ -18,16 +18,7 @@ import { listObjects } from "../../service/definitions/list-objects.ts";
 import { UserAccess, vhostsByRuleName } from "../../service/definitions/user-access.ts";
 import { type Answer, badRequest, declared, NO_CONTENT, notFound } from "./http-problem.ts";
 import { listed, listedByName, withColumns } from "./list-query.ts";
-import {
-  ALTER_CLUSTER,
-  type ApiRequest,
-  DESCRIBE_CLUSTER,
-  entryOf,
-  isExact,
-  laneOf,
-  oneOf,
-  type Routes,
-} from "./route.ts";
+import { ALTER_CLUSTER, type ApiRequest, DESCRIBE_CLUSTER, entryOf, laneOf, oneOf, type Routes } from "./route.ts";
 
 const routes: Routes = {
   "GET users": async (request) => await listedByName(await ofAllUsers(request, userJson), request),
@@ -183,7 +174,6 @@ async function listByVhost(
   itemsOf: (user: UserAccess) => readonly { readonly vhost: string; readonly user: string }[],
 ): Promise<Answer> {
   const items = (await ofAllUsers(request, itemsOf)).flat();
-  if (!isExact(request)) return await listed(items, request);
   const sorted = await sortInTurns(laneOf(request), items, (a, b) =>
     compareNames({ vhost: a.vhost, name: a.user }, { vhost: b.vhost, name: b.user }),
   );

@@ -5,7 +5,7 @@
  * administrator's route to their own permissions.
  */
 
-import { implied, type Permission, waivable } from "../../../../base/access/access.ts";
+import { implied, type Permission } from "../../../../base/access/access.ts";
 import { type Authors, joinAuthors } from "../../../../base/access/authors.ts";
 import { mapSliced, runSliced, type Sliced, visitEach } from "../../../../base/scheduler/sliced.ts";
 import { fieldOf, stringOf } from "../../model/field-table.ts";
@@ -90,7 +90,7 @@ export async function authoredPolicy(known: KnownTopology, policy: PolicySpec, b
     return { ...policy, authors: isAllowed ? joinAuthors(present.authors, authors) : present.authors };
   }
   const via = `policy '${policy.name}'`;
-  const named = mapSliced(needed, (permission) => ({ ...waivable(permission), via }));
+  const named = mapSliced(needed, (permission) => ({ ...permission, via }));
   await requireInSlices(by.call, lane, await runSliced(lane, named));
   await checkPolicyChange(known.routing, policy, policy, by.call);
   return { ...policy, authors };

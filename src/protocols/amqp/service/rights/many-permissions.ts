@@ -23,9 +23,8 @@ export async function requireInSlices(
   const first = await lacking();
   if (first.length === 0) return;
   await call.require(first);
-  // That call has fetched the newest rules, which may deny other permissions. A waiver must not be reported twice.
-  const checked = new Set(first);
-  await call.require((await lacking()).filter((each) => !checked.has(each)));
+  // That call has fetched the newest rules, which may deny other permissions.
+  await call.require(await lacking());
 }
 
 /** Has the result of `rights.allows`: one author must have all the permissions. */

@@ -117,7 +117,7 @@ export class RouteRights implements RouteGuard {
     const { view, authorRights } = this.#parts;
     for (const [key, { link }] of this.#suspended) {
       const present = "source" in link ? amqpOf(view).binding(link) : amqpOf(view).exchange(link.of);
-      if (present !== key || authorRights.works(link.authors, this.#needsOf(link))) this.#suspended.delete(key);
+      if (present !== key || authorRights.allows(link.authors, this.#needsOf(link))) this.#suspended.delete(key);
     }
   }
 

@@ -1,24 +1,16 @@
 /** The decisions in which Kafka's ACLs are finer than the permissions of Quire's own calls. */
 import { implied, type Operation, type Resource } from "../../../../base/access/access.ts";
-import type { KafkaCall, KafkaEdge } from "../server/api.ts";
+import type { KafkaCall } from "../server/api.ts";
 import { need } from "./admin-steps.ts";
 
-export type AclEdge = Pick<KafkaEdge, "routing" | "settings">;
-
-export const hasExactAcls = ({ settings }: AclEdge): boolean => settings.exactAcls?.() === true;
-
-/** Decides by the known rules, and writes no audit line. Without exact ACLs, `describe` is enough. */
-export function seesConfigs(edge: AclEdge, { permissions }: KafkaCall, resource: Resource, name = ""): boolean {
-  const permission = { operation: "describe-configs", resource, name } as const;
-  if (permissions === undefined || permissions.allows(permission)) return true;
-  if (hasExactAcls(edge)) return false;
-  return permissions.allows({ ...permission, operation: "describe" }) && permissions.allows(implied(permission));
+/** Decides by the known rules, and writes no audit line. */
+export function seesConfigs({ permissions }: KafkaCall, resource: Resource, name = ""): boolean {
+  return permissions?.allows({ operation: "describe-configs", resource, name }) ?? true;
 }
 
 /** @throws QuireError PERMISSION_DENIED */
-export async function needConfigs(edge: AclEdge, call: KafkaCall, resource: Resource, name = ""): Promise<void> {
-  if (!hasExactAcls(edge) && !seesConfigs(edge, call, resource, name)) await need(call, "describe", resource, name);
-  if (!seesConfigs(edge, call, resource, name)) await need(call, "describe-configs", resource, name);
+export async function needConfigs(call: KafkaCall, resource: Resource, name = ""): Promise<void> {
+  if (!seesConfigs(call, resource, name)) await need(call, "describe-configs", resource, name);
 }
 
 /**
@@ -38,13 +30,12 @@ export async function needToAlter(
 }
 
 /**
- * Returns the call with which a topic is created, or undefined if the caller may not. With exact ACLs, CREATE on the
- * cluster allows every topic that is not denied.
+ * Returns the call with which a topic is created, or undefined if the caller may not. CREATE on the cluster allows
+ * every topic that is not denied.
  */
-export async function callToCreate(edge: AclEdge, call: KafkaCall, name: string): Promise<KafkaCall | undefined> {
+export async function callToCreate(call: KafkaCall, name: string): Promise<KafkaCall | undefined> {
   const { permissions } = call;
-  const isOfCluster =
-    hasExactAcls(edge) && permissions?.allows({ operation: "create-topics", resource: "cluster", name: "" });
+  const isOfCluster = permissions?.allows({ operation: "create-topics", resource: "cluster", name: "" });
   const ofTopic = { operation: "create", resource: "topic", name } as const;
   if (isOfCluster && !permissions?.allows(ofTopic) && permissions?.allows(implied(ofTopic))) return asDecided(call);
   return (await call.may("create", "topic", name)) ? call : undefined;

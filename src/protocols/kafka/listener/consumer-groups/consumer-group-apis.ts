@@ -25,7 +25,7 @@ export function consumerGroupApis(edge: KafkaEdge): ServedApi[] {
         }));
         const isIncluded = includeAuthorizedOperations && group.errorCode === undefined;
         groups.push(
-          isIncluded ? { ...group, authorizedOperations: authorizedOperations(edge, call, "group", groupId) } : group,
+          isIncluded ? { ...group, authorizedOperations: authorizedOperations(call, "group", groupId) } : group,
         );
       }
       return { groups };

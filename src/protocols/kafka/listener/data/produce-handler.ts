@@ -200,7 +200,7 @@ export class ProduceHandler {
   ): Promise<OfferedKafkaBatch> | undefined {
     const completing = batch.lacksMaxTimestamp ? this.#timestamps.complete(batch) : undefined;
     const compression = settings && otherCompressionFor(settings, batch.body);
-    if (!settings || !compression || this.#edge.settings.exactConfigs?.() !== true) return completing;
+    if (!settings || !compression) return completing;
     const sizeLimits = sizeLimitsOf(this.#edge.settings, settings);
     // A small batch can unpack to a thousand times its size, which a quota must see.
     const charge = (bytes: number): void =>

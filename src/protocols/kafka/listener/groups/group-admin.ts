@@ -41,7 +41,7 @@ export async function describeGroups(
             ? await edge.native.describe(groupId, call)
             : describe(coordinator, groupId)),
           ...(request.includeAuthorizedOperations && {
-            authorizedOperations: authorizedOperations(edge, call, "group", groupId),
+            authorizedOperations: authorizedOperations(call, "group", groupId),
           }),
         }),
       ),

@@ -16,10 +16,6 @@ export interface KafkaSettings {
   /** Whether a Metadata request may create a topic. */
   readonly autoCreateTopics: boolean;
   readonly defaultPartitions: number;
-  /** Returns `kafka.exactAcls`, which changes with the cluster's compatibility. Default: false. */
-  readonly exactAcls?: () => boolean;
-  /** The same for `kafka.exactConfigs`. */
-  readonly exactConfigs?: () => boolean;
   readonly topicDefaults: TopicSettings;
   /** `topics.localRetentionMs`. */
   readonly localRetentionMs: number;

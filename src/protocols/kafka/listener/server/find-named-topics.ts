@@ -43,7 +43,7 @@ export async function findNamedTopics(
   if (mayCreate && edge.settings.autoCreateTopics) {
     const permitted: { readonly name: string; readonly creating: KafkaCall }[] = [];
     for (const name of missing.filter((name) => view.topic(name) === undefined && !KAFKA_INTERNAL_TOPICS.has(name))) {
-      const creating = await callToCreate(edge, call, name);
+      const creating = await callToCreate(call, name);
       absent.set(name, creating ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.TOPIC_AUTHORIZATION_FAILED);
       if (creating) permitted.push({ name, creating });
     }

@@ -49,7 +49,7 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
   const reach = { listed: new Set(brokers.map(({ nodeId }) => nodeId)), isStranded: view.isStranded };
   const operationsOn = (name: string) =>
     request.includeTopicAuthorizedOperations && {
-      topicAuthorizedOperations: authorizedOperations(edge, call, "topic", name),
+      topicAuthorizedOperations: authorizedOperations(call, "topic", name),
     };
   const refuse = (name: string, errorCode: number): TopicMetadata => ({
     name,
@@ -83,7 +83,7 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
     controllerId,
     topics,
     ...(request.includeClusterAuthorizedOperations && {
-      clusterAuthorizedOperations: clusterOperations(edge, call),
+      clusterAuthorizedOperations: clusterOperations(call),
     }),
   };
 }
@@ -131,16 +131,16 @@ function describeCluster(edge: KafkaEdge, request: DescribeClusterRequest, call:
     controllerId: controllerOf(edge),
     brokers: brokersOf(edge).map(({ nodeId, ...broker }) => ({ brokerId: nodeId, ...broker })),
     ...(request.includeClusterAuthorizedOperations && {
-      clusterAuthorizedOperations: clusterOperations(edge, call),
+      clusterAuthorizedOperations: clusterOperations(call),
     }),
   };
 }
 
 /** As in Kafka, a user who may not describe the cluster learns of no operation. */
-const clusterOperations = (edge: KafkaEdge, call: KafkaCall): number =>
+const clusterOperations = (call: KafkaCall): number =>
   call.permissions?.allows({ operation: "describe", resource: "cluster", name: "" }) === false
     ? 0
-    : authorizedOperations(edge, call, "cluster", "");
+    : authorizedOperations(call, "cluster", "");
 
 const brokersOf = (edge: KafkaEdge) =>
   edge.routing.view.brokers().flatMap(({ nodeId, rack }) => {

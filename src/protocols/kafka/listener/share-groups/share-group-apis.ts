@@ -31,7 +31,7 @@ export function shareGroupApis(edge: KafkaEdge): ServedApi[] {
         groupId,
         ...(await describeShareGroup(routing, groupId, call).catch(failure)),
         ...(includeAuthorizedOperations && {
-          authorizedOperations: authorizedOperations(edge, call, "group", groupId),
+          authorizedOperations: authorizedOperations(call, "group", groupId),
         }),
       }));
       return { groups };

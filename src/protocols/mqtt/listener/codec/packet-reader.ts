@@ -14,15 +14,13 @@ export class PacketReader {
   /** The size of the packet that `next` has just returned or waits for. 0 if it is unknown. */
   packetBytes = 0;
   readonly #bytesMax: number;
-  readonly #knowsBridges: boolean;
   #dialect: Dialect | undefined;
   /** Bytes before `#end` never change, because payloads refer to them. */
   #buffer = NO_BYTES;
   #at = 0;
   #end = 0;
 
-  constructor(bytesMax: number, { knowsBridges = true } = {}) {
-    this.#knowsBridges = knowsBridges;
+  constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
@@ -75,8 +73,7 @@ export class PacketReader {
 
   #read(head: number, fields: FieldReader): ClientPacket {
     if (this.#dialect !== undefined) return readPacket(head, fields, this.#dialect);
-    const dialect = readDialect(fields);
-    this.#dialect = this.#knowsBridges ? dialect : { ...dialect, isBridge: false };
+    this.#dialect = readDialect(fields);
     return readConnect(fields, this.#dialect);
   }
 

@@ -254,9 +254,9 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
       this.#sender ?? (error instanceof MqttRefusal ? new Sender(this.#output, this.#input.version) : undefined);
     if (error !== undefined) {
       if (this.#session !== undefined) sender?.disconnect(error);
-      // A transient failure gets no CONNACK by default, which both standards allow. MQTT.js 5.17 and Tahu's Sparkplug
+      // A transient failure gets no CONNACK, which both standards allow. MQTT.js 5.17 and Tahu's Sparkplug
       // client give up at a refusal, but all clients retry after a closed socket.
-      else if (this.#edge.settings.connackWhenUnavailable || !isTransient(error)) sender?.refuseConnect(error);
+      else if (!isTransient(error)) sender?.refuseConnect(error);
     }
     this.#output.flush();
     this.#transport.end();

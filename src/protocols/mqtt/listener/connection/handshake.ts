@@ -55,7 +55,7 @@ export function termsOf(connect: Connect, version: Version, { settings, sessions
       receiveMax,
       // Only the announcement is lower: a larger packet is still read, and its message is stored if it fits.
       packetBytesMax:
-        version === 5 && settings.announceRecordLimit
+        version === 5
           ? Math.min(
               packetBytesMax,
               sessions.storablePacketBytes({ clientId, cleanStart, expiryMs: expirySeconds * 1_000 }),

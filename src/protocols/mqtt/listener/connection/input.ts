@@ -50,7 +50,7 @@ export class Input implements Receiver, TurnTaker {
     this.#edge = edge;
     this.#transport = transport;
     this.#handler = handler;
-    this.#reader = new PacketReader(edge.settings.packetBytesMax, { knowsBridges: edge.settings.privateBridges });
+    this.#reader = new PacketReader(edge.settings.packetBytesMax);
   }
 
   get lane(): Lane {

@@ -9,9 +9,6 @@ export interface MqttSettings {
   readonly queuedMax: number;
   readonly receiveMax: number;
   readonly packetBytesMax: number;
-  readonly announceRecordLimit: boolean;
-  readonly connackWhenUnavailable: boolean;
-  readonly privateBridges: boolean;
   readonly sessionExpiryMsMax: number;
   /** 0: no limit. */
   readonly keepAliveMsMax: number;

@@ -237,9 +237,7 @@ export class OutboxRelay {
     const records = entries.map((serial): PlainRecord => {
       const { record, timestampMs } = tables.outbox.entries.get(serial) as OutboxEntry;
       const { key, value, headers } = routing.mqttBroker.records.decode(Buffer.from(record, "base64"));
-      const expiry = routing.mqttBroker.config.strictMessages
-        ? headers.find((header) => header.key === MqttHeader.expiry)
-        : undefined;
+      const expiry = headers.find((header) => header.key === MqttHeader.expiry);
       return {
         key: key as Buffer,
         value: value as Buffer,

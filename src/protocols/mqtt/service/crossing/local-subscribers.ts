@@ -42,7 +42,7 @@ export class LocalSubscribers implements JoinedSubscribers {
 
   admits(name: string): boolean {
     const problem = isText(name) ? nameProblem(name) : "is not valid text";
-    const why = problem === undefined ? nameRefusal(this.#routing, name)?.message : `the routing key ${problem}`;
+    const why = problem === undefined ? nameRefusal(name)?.message : `the routing key ${problem}`;
     if (why !== undefined) this.#routing.mqtt.dropped.count("not_crossed", 1, { why });
     return why === undefined;
   }
@@ -86,7 +86,7 @@ export class LocalSubscribers implements JoinedSubscribers {
   }
 
   async publish(messages: readonly CrossingMessage[], call: SessionCall): Promise<Map<number, QuireError>> {
-    const { mqtt, mqttBroker, time, view } = this.#routing;
+    const { mqtt, time, view } = this.#routing;
     const homeOf = ({ name }: CrossingMessage) => mqtt.mappings.targetOf(name, Buffer.from(name));
     let homes = messages.map(homeOf);
     if (this.#waiting > 0 || homes.includes(undefined)) {
@@ -100,7 +100,7 @@ export class LocalSubscribers implements JoinedSubscribers {
     const nowMs = time.now().latestMs;
     for (const [position, message] of messages.entries()) {
       const home = homes[position];
-      const job = mqttBroker.config.strictMessages ? jobOfExpiry(secondsOf(message)) : null;
+      const job = jobOfExpiry(secondsOf(message));
       const record = { ...recordOf(message, nowMs), job, position };
       if (home === undefined) refusals.set(position, metadataNotRead(view.self));
       else if (bySource.get(home)?.push(record) === undefined) bySource.set(home, [record]);

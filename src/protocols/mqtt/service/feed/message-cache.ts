@@ -141,7 +141,7 @@ export class MessageCache {
     const recordBytesMax = servedBytesMaxOf(view.partitionOf(source)?.topic.settings);
     const messages: (StoredMessage | undefined)[] = [];
     const areMeantForMqtt: boolean[] = [];
-    const expiries = mqttBroker.config.strictMessages ? decodeExpiries(batch.expiries) : undefined;
+    const expiries = decodeExpiries(batch.expiries);
     let bytes = BATCH_BYTES + recordCount * MESSAGE_BYTES;
     let pausedAt = 0;
     try {

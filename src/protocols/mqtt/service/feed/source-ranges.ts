@@ -55,8 +55,8 @@ export class SourceRanges {
    */
   async cutFor(filters: readonly string[]): Promise<Cut> {
     const { view, mqtt, mqttBroker } = this.#routing;
-    const { exchange, dottedFilters } = mqttBroker.config;
-    const crossed = exchange !== "" && dottedFilters ? filters.flatMap((filter) => crossedFilterOf(filter) ?? []) : [];
+    const { exchange } = mqttBroker.config;
+    const crossed = exchange !== "" ? filters.flatMap((filter) => crossedFilterOf(filter) ?? []) : [];
     const sources = [...new Set([...filters, ...crossed].flatMap((filter) => mqtt.mappings.sourcesOf(filter)))];
     const ends = new Map(
       await Promise.all(sources.map(async ({ id }) => [id, (await this.of(id)).readableOffset] as const)),

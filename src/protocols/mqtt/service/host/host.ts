@@ -87,8 +87,7 @@ export class Host implements Sessions, HostParts {
   ): Promise<HostedSession> {
     const { clientId, cleanStart, expiryMs, inflightMax, call } = request;
     const line = this.lineOf(clientId);
-    const { mqttBroker } = this.routing;
-    const splitsOverlaps = mqttBroker.config.splitOverlaps && client.takesProperties;
+    const splitsOverlaps = client.takesProperties;
     const unsettledWill = will?.device && { name: will.name, device: will.device };
     let state: Connected | undefined;
     const accepted = (connectionId: number, connected: Connected): HostedSession => {
@@ -155,8 +154,7 @@ export class Host implements Sessions, HostParts {
     const record = recordOfMessage(will.message, clientId, 0);
     const bytes = bytesOfRecord(record);
     if (bytes > mqttLimits.willBytes) throw tooLarge(bytes, mqttLimits.willBytes, "for a will; shorten it");
-    const refusal =
-      nameRefusal(this.routing, name) ?? sizeRefusal(this.routing, await preparedHome(this.routing, name), bytes);
+    const refusal = nameRefusal(name) ?? sizeRefusal(this.routing, await preparedHome(this.routing, name), bytes);
     try {
       if (refusal !== undefined) throw refusal;
       await access.require("write", name);
@@ -165,10 +163,7 @@ export class Host implements Sessions, HostParts {
       this.routing.mqtt.dropped.count("denied_publish", 1, { clientId, why: thrown.message });
       return undefined;
     }
-    const namesDevice = this.routing.mqttBroker.config.orderWills;
-    const device = namesDevice && {
-      device: deviceOf(call.caller.principal ?? "", will.message, arrivedMs),
-    };
-    return { ...pendingPublishOf(name, record), caller: authorOf(call.caller), delayMs: will.delayMs, ...device };
+    const device = deviceOf(call.caller.principal ?? "", will.message, arrivedMs);
+    return { ...pendingPublishOf(name, record), caller: authorOf(call.caller), delayMs: will.delayMs, device };
   }
 }

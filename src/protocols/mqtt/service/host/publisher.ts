@@ -96,7 +96,7 @@ export class Publisher implements WaitlistWriter {
     this.#waiting.push({
       record,
       bytes,
-      job: host.routing.mqttBroker.config.strictMessages ? jobOfExpiry(message.properties.expirySeconds) : null,
+      job: jobOfExpiry(message.properties.expirySeconds),
       writer: this,
       isAnswered: message.qos > 0,
       isPrompt: false,
@@ -104,7 +104,7 @@ export class Publisher implements WaitlistWriter {
       packetId,
       done,
       isChecked: !call.isLimited() && access.mayPublish(message.name),
-      refusal: nameRefusal(host.routing, message.name),
+      refusal: nameRefusal(message.name),
       topic: "",
     });
     this.#run();

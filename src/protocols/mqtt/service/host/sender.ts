@@ -46,9 +46,9 @@ export class Sender implements LiveSubscriber {
 
   /** The coordinator delivers QoS 1 and 2 to a stored session. */
   offer(source: ReplicaSetId, message: StoredMessage, grants: readonly Grant[]): void {
-    const { isStored, client, host } = this.#session;
+    const { isStored, client } = this.#session;
     if (isStored && message.qos > 0) return;
-    if (grants.length > 1 && client.takesProperties && host.routing.mqttBroker.config.splitOverlaps)
+    if (grants.length > 1 && client.takesProperties)
       for (const copy of splitByIdentifier(grants)) this.#offerCopy(source, message, copy);
     else this.#offerCopy(source, message, grants);
   }
@@ -183,7 +183,7 @@ export class Sender implements LiveSubscriber {
     const { window } = this;
     // A retained message is only gone if a newer one has replaced it.
     if (message === null) return this.#skip(outgoing, 2, outgoing.isRetained ? undefined : "retention");
-    const readable = host.routing.mqttBroker.config.strictMessages ? deliverable(message) : message;
+    const readable = deliverable(message);
     const delivery = deliveryOf(readable ?? message, outgoing.grants, clientId);
     const isRepeated = window.isRepeated(outgoing);
     if (delivery === undefined || (isRepeated && delivery.qos === 0)) return this.#skip(outgoing, 0, undefined);

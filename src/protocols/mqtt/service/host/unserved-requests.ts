@@ -13,7 +13,7 @@ const REMEDIES = {
   sharedStatistic: "subscribe without $share, because shared subscriptions get no statistics",
   noStatistics: "set mqtt.sysIntervalMs above 0",
   unknownStatistic: "use a statistic that docs/reference/mqtt.md lists, or the Prometheus metrics",
-  unreadableFilter: "remove the control character or noncharacter, which no MQTT topic may have (mqtt.strictMessages)",
+  unreadableFilter: "remove the control character or noncharacter, which no MQTT topic may have",
   control: "use `quire user` and `quire rule`, because the command is only stored, like any message",
 };
 
@@ -40,9 +40,9 @@ export class UnservedRequests {
   }
 
   #kindOf(filter: string): Kind | undefined {
-    const { strictMessages, sysIntervalMs } = this.#routing.mqttBroker.config;
+    const { sysIntervalMs } = this.#routing.mqttBroker.config;
     const plain = withoutShare(filter);
-    if (strictMessages && UNWANTED_CHARACTER.test(plain)) return "unreadableFilter";
+    if (UNWANTED_CHARACTER.test(plain)) return "unreadableFilter";
     if (!plain.startsWith("$SYS/")) return undefined;
     if (!matchesSys(plain)) return overlap(plain, `${BRIDGE_STATES}#`) ? undefined : "unknownStatistic";
     if (isShared(filter)) return "sharedStatistic";

@@ -69,7 +69,6 @@ export class LedSource {
       admits: ({ name, timestampMs }) => mappings.admits(at.topic, name, timestampMs),
       catchUp: () => mappings.catchUp(),
       dropped,
-      ignoresJobOptions: () => !parts.routing.mqttBroker.config.strictMessages,
     });
     this.#mover = new Mover(this.store, parts);
     this.#sweeper = new Sweeper(

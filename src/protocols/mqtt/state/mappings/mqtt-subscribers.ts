@@ -17,7 +17,6 @@ import {
 } from "../../../../core/broker/write/subscribers.ts";
 import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../model/mapping.ts";
 import { nameOfKey } from "../../model/message-record.ts";
-import type { MqttConfig } from "../../model/mqtt-settings.ts";
 import { covers } from "../../model/names.ts";
 import type { MqttInfo } from "./mqtt-info.ts";
 import { mqttOf } from "./mqtt-mappings.ts";
@@ -28,25 +27,19 @@ const PROBE = zeroedBuffer(256);
 
 export class MqttSubscribers implements Subscribers {
   readonly #services: Pick<LeaderServices, "view" | "records">;
-  readonly #config: Pick<MqttConfig, "strictMessages">;
 
-  constructor(services: Pick<LeaderServices, "view" | "records">, config: Pick<MqttConfig, "strictMessages">) {
+  constructor(services: Pick<LeaderServices, "view" | "records">) {
     this.#services = services;
-    this.#config = config;
   }
 
   reads(topic: string): boolean {
     return mqttOf(this.#services.view).topics.some((source) => source.topic === topic);
   }
 
-  guards(topic: string): boolean {
-    return this.#config.strictMessages && this.reads(topic);
-  }
-
   orderRefusal(record: KeyedRecord, options: JobOptions): QuireError | undefined {
     if (
       !changesOrder(options, record.nowMs) ||
-      !this.guards(record.topic) ||
+      !this.reads(record.topic) ||
       !reachesSubscribers(mqttOf(this.#services.view), record)
     )
       return undefined;
@@ -104,6 +97,6 @@ function reachesSubscribers(mapped: MqttInfo, { topic, key, nowMs }: KeyedRecord
 }
 
 function optionsRefusal(topic: string, ignored: string, remedy: string): QuireError {
-  const description = `the MQTT subscribers of topic ${topic} would ignore ${ignored} (mqtt.strictMessages); ${remedy}`;
+  const description = `the MQTT subscribers of topic ${topic} would ignore ${ignored}; ${remedy}`;
   return new QuireError("INVALID_FIELD", description, { details: { topic }, fields: [{ field: "job", description }] });
 }

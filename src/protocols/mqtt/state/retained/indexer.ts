@@ -20,7 +20,6 @@ export interface IndexerOptions {
   /** Updates the mappings that `admits` uses. */
   readonly catchUp: () => Promise<void>;
   readonly dropped: CountDropped;
-  readonly ignoresJobOptions?: () => boolean;
 }
 
 interface Found {
@@ -117,8 +116,7 @@ export class Indexer {
   async *#retainedIn(frame: Frame, from: number): AsyncGenerator<Found> {
     const { body, ends } = await this.#unpack(frame);
     const { records } = this.#store.local;
-    const expiries =
-      ends.length === 0 || this.#options.ignoresJobOptions?.() ? undefined : decodeExpiries(encodeExpiries(frame));
+    const expiries = ends.length === 0 ? undefined : decodeExpiries(encodeExpiries(frame));
     for (let at = Math.max(0, from - frame.baseOffset), hit = -1, decoded = 0; at < ends.length; at++) {
       const start = ends[at - 1] ?? 0;
       const end = ends[at] as number;

@@ -43,7 +43,7 @@ class ConnectedProducer implements LiveProducer {
 
   /** A client finds the producer by the message's group, and gives its checker the message id as the transaction id. */
   ask({ topic, partition }: TopicPartition, half: HalfMessage): boolean {
-    const { routing, storeHost, settings } = this.#edge;
+    const { routing, storeHost } = this.#edge;
     const record = { ...routing.dataPlane.parts.get(LocalHalfMessages).recordOf(half), timestampMs: half.storedMs };
     const place = { partition, offset: 0 };
     const position = positionOf(place);
@@ -65,7 +65,7 @@ class ConnectedProducer implements LiveProducer {
       tranStateTableOffset: 0,
     };
     const at = { ...place, topic, clientTopic: half.sentTo, storeHost, sysFlag: PREPARED, properties };
-    const message = storedMessage(record, { ...at, hasBrokerProperties: settings.brokerProperties() });
+    const message = storedMessage(record, at);
     return this.#peer.send(RequestCode.CHECK_TRANSACTION_STATE, fields, message);
   }
 }

@@ -48,7 +48,7 @@ export const isToRetryTopic = (command: Command): boolean =>
   command.fields[namesOf(command).topic]?.startsWith("%RETRY%") === true;
 
 /** The body of the result may still be compressed, or be a batch. */
-export function readSend(command: Command, bornHost: string, hasBrokerProperties = false): Send {
+export function readSend(command: Command, bornHost: string): Send {
   const names = namesOf(command);
   const { fields, body } = command;
   const clientTopic = textIn(command, names.topic);
@@ -71,7 +71,6 @@ export function readSend(command: Command, bornHost: string, hasBrokerProperties
       reconsumeTimes: Math.max(0, integerIn(command, names.reconsumeTimes, 0) | 0),
       bornMs: integerIn(command, names.bornMs),
       bornHost,
-      hasBrokerProperties,
     },
   };
 }

@@ -50,7 +50,7 @@ export const sendReply: Handler = async (edge, command, call, peer) => {
   const { routing, metrics } = edge;
   const { length } = command.body;
   await call.turn({ requestsPerSecond: 1, bytesInPerSecond: length });
-  const send = readSend(command, peer.address, edge.settings.brokerProperties());
+  const send = readSend(command, peer.address);
   const { clientTopic, producerGroup, sysFlag, message, partition = 0 } = send;
   const key = keyOf(message);
   if (key === undefined)

@@ -44,7 +44,7 @@ interface Sending {
 export const sendMessage: Handler = (edge, command, call, peer) => {
   const sending = { edge, command, call, peer };
   try {
-    const send = readSend(command, peer.address, edge.settings.brokerProperties());
+    const send = readSend(command, peer.address);
     const own = isBatch(command) ? undefined : retrySendOf(send.topic);
     const admitted =
       own === undefined ? admit(sending, send.topic) : call.require(toUse(edge, "write", send.topic, call));

@@ -17,8 +17,6 @@ export interface SentMessage {
   readonly bornMs: number;
   /** The producer's `host:port`, or the name that a gRPC producer has stated. */
   readonly bornHost: string;
-  /** The setting `rocketmq.brokerProperties`. Without it, the record is that of release 0.4.0. */
-  readonly hasBrokerProperties?: boolean;
 }
 
 /** A request with one message. */
@@ -57,7 +55,7 @@ const NOT_USER_PROPERTIES: ReadonlySet<string> = new Set([
 
 /** The record gets the broker's time, so that a wrong clock of a client cannot affect searches by time. */
 export function recordOf(message: SentMessage): PlainRecord {
-  const { properties, body, flag, reconsumeTimes, bornMs, bornHost, hasBrokerProperties = false } = message;
+  const { properties, body, flag, reconsumeTimes, bornMs, bornHost } = message;
   const headers: Header[] = [];
   const keys = properties.get(Property.keys);
   addHeader(headers, RocketmqHeader.id, properties.get(Property.id));
@@ -67,17 +65,14 @@ export function recordOf(message: SentMessage): PlainRecord {
   addHeader(headers, RocketmqHeader.bornHost, properties.get(Property.bornHost) ?? bornHost);
   addHeader(headers, RocketmqHeader.traceContext, properties.get(Property.traceContext));
   addHeader(headers, RocketmqHeader.deliveryMs, properties.get(Property.deliveryMs));
-  if (hasBrokerProperties) {
-    const level = properties.get(Property.delayLevel);
-    if (properties.get(Property.isPrepared) === "true") addHeader(headers, RocketmqHeader.isTransactional, "true");
-    else if (Number(level) > 0) addHeader(headers, RocketmqHeader.delayLevel, level);
-  }
+  const level = properties.get(Property.delayLevel);
+  if (properties.get(Property.isPrepared) === "true") addHeader(headers, RocketmqHeader.isTransactional, "true");
+  else if (Number(level) > 0) addHeader(headers, RocketmqHeader.delayLevel, level);
   if (flag !== 0) addHeader(headers, RocketmqHeader.flag, flag);
   if (reconsumeTimes !== 0) addHeader(headers, RocketmqHeader.reconsumeTimes, reconsumeTimes);
   const others: [string, string][] = [];
   for (const [name, value] of properties)
-    if (!NOT_USER_PROPERTIES.has(name) && !(hasBrokerProperties && BROKER_PROPERTIES.get(name) === value))
-      others.push([name, value]);
+    if (!NOT_USER_PROPERTIES.has(name) && BROKER_PROPERTIES.get(name) !== value) others.push([name, value]);
   if (others.length > 0) addUserProperties(headers, others);
   const messageGroup = properties.get(Property.messageGroup);
   return messageGroup ? { key: Buffer.from(messageGroup), value: body, headers } : { value: body, headers };
@@ -89,7 +84,7 @@ export function recordOf(message: SentMessage): PlainRecord {
  */
 export const sendAnswer = (
   { storeHost }: Pick<RemotingEdge, "storeHost">,
-  { properties, hasBrokerProperties }: SentMessage,
+  { properties }: SentMessage,
   place: Place,
   more?: Fields,
 ): Answer => ({
@@ -98,8 +93,8 @@ export const sendAnswer = (
     queueId: place.partition,
     queueOffset: place.offset,
     transactionId: properties.get(Property.id),
-    MSG_REGION: hasBrokerProperties ? REGION : undefined,
-    TRACE_ON: hasBrokerProperties || undefined,
+    MSG_REGION: REGION,
+    TRACE_ON: true,
     ...more,
   },
 });

@@ -22,8 +22,6 @@ export interface StoredAt extends Place {
   /** That of the client. */
   readonly language?: string | undefined;
   readonly sysFlag?: number | undefined;
-  /** The setting `rocketmq.brokerProperties`. */
-  readonly hasBrokerProperties?: boolean | undefined;
   /** They replace the record's properties of the same names. */
   readonly properties?: Readonly<Record<string, string>> | undefined;
 }
@@ -85,7 +83,7 @@ export function storedMessage(record: ReadRecord, at: StoredAt): Buffer {
   let first = at.properties;
   if (body !== message.body) first = { ...first, [Property.omittedBytes]: String(message.body.length) };
   if (bornHost === undefined && message.bornHost !== "") message.properties.set(Property.bornHost, message.bornHost);
-  setBrokerProperties(message.properties, record, at);
+  setBrokerProperties(message.properties);
   const properties = propertiesText(message.properties, first);
   const propertiesBytes = Buffer.byteLength(properties);
   const topic = topicFor(at, message);
@@ -116,15 +114,8 @@ export function storedMessage(record: ReadRecord, at: StoredAt): Buffer {
   return bytes;
 }
 
-function setBrokerProperties(properties: Map<string, string>, { headers }: ReadRecord, at: StoredAt): void {
-  if (at.hasBrokerProperties) {
-    for (const [name, value] of BROKER_PROPERTIES) if (!properties.has(name)) properties.set(name, value);
-  } else {
-    for (const { key } of headers) {
-      if (key === RocketmqHeader.delayLevel) properties.delete(Property.delayLevel);
-      if (key === RocketmqHeader.isTransactional) properties.delete(Property.isPrepared);
-    }
-  }
+function setBrokerProperties(properties: Map<string, string>): void {
+  for (const [name, value] of BROKER_PROPERTIES) if (!properties.has(name)) properties.set(name, value);
   // Clients name the reply topic after it, and a forwarded request may have that of another cluster.
   if (properties.has(Property.replyTo)) properties.set(Property.cluster, BROKER_NAME);
 }

@@ -127,7 +127,7 @@ export function openChannel({ capabilities = ["consumer_cancel_notify"], clientP
       address: "client:1",
       capabilities: new Set(capabilities),
       frameMax: 4_096,
-      hasLivePrefetch: expectsLivePrefetch(clientProduct, { product, version: "4.2.0", livePrefetch: true }),
+      hasLivePrefetch: expectsLivePrefetch(clientProduct, { product, version: "4.2.0" }),
       consumers: 0,
       lane: immediateLane,
     },

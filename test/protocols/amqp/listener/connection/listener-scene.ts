@@ -115,7 +115,7 @@ export class ListenerScene {
         logger,
         metrics,
         sockets: this.sockets,
-        settings: { product: "Quire", version: "4.2.0", livePrefetch: true },
+        settings: { product: "Quire", version: "4.2.0" },
       },
       port: { name: "amqp", title: "AMQP", featureLevel: 9, listen: "server:5672", advertise: "" },
       createParts: (port) => this.#partsOf(port),

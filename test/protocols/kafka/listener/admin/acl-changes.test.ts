@@ -6,7 +6,6 @@ import { type AclFilter, matches } from "../../../../../src/protocols/kafka/list
 import { type Acl, aclsOf } from "../../../../../src/protocols/kafka/model/acl.ts";
 import { rulesOfAcls } from "../../../../../src/protocols/kafka/tools/mirror/kafka-acls.ts";
 
-const EXACT = { isExact: true };
 const [ALTER, ALTER_CONFIGS] = [7, 11];
 const [MATCH, LITERAL, PREFIXED, DENY] = [2, 3, 4, 2];
 const CLUSTER = { resourceType: 4, resourceName: "kafka-cluster" };
@@ -36,8 +35,8 @@ const filter = (fields: Partial<AclFilter>): AclFilter => ({
   },
   ...fields,
 });
-const create = (acls: Partial<Acl>[], present: AccessRule[] = [], support = EXACT) =>
-  creationsOf(acls.map(acl), (principal) => present.filter((rule) => rule.principal === principal), support);
+const create = (acls: Partial<Acl>[], present: AccessRule[] = []) =>
+  creationsOf(acls.map(acl), (principal) => present.filter((rule) => rule.principal === principal), {});
 
 test("the ACLs of a rule create that rule", () => {
   const rules: AccessRule[] = [
@@ -101,19 +100,19 @@ test("each ACL of Kafka reads back as it was created, and alone", () => {
       ])
         for (const host of ["*", "192.0.2.1", "0:0:0:0:0:0:0:1", "192.0.2.0/24"]) {
           const asked = acl({ resourceType: Number(type), ...(type === "4" && CLUSTER), operation, principal, host });
-          assert.deepEqual(aclsOf(create([asked], [], EXACT)[0] as AccessRule), [asked]);
+          assert.deepEqual(aclsOf(create([asked])[0] as AccessRule), [asked]);
         }
 });
 
 test("ALTER and ALTER_CONFIGS together are the rule alter, whose halves can be deleted one by one", () => {
   const whole: AccessRule = { ...read, operation: "alter" };
   const both = [{ operation: ALTER }, { operation: ALTER_CONFIGS }];
-  assert.deepEqual(create(both, [], EXACT), [whole, whole]);
-  assert.deepEqual(create([{ operation: ALTER }], [whole], EXACT), [whole]);
+  assert.deepEqual(create(both), [whole, whole]);
+  assert.deepEqual(create([{ operation: ALTER }], [whole]), [whole]);
   const half: AccessRule = { ...read, operation: "alter-configs" };
-  assert.deepEqual(create(both, [half], EXACT), [{ ...read, operation: "add-partitions" }, half]);
+  assert.deepEqual(create(both, [half]), [{ ...read, operation: "add-partitions" }, half]);
   for (const deny of [false, true]) {
-    const deletion = deletionOf([filter({ operation: ALTER })], { ...whole, deny }, EXACT);
+    const deletion = deletionOf([filter({ operation: ALTER })], { ...whole, deny });
     assert.deepEqual([deletion?.acls.length, deletion?.rest], [1, { ...half, deny }]);
   }
 });

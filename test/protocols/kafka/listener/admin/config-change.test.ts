@@ -184,13 +184,10 @@ test("a client that sends back what it has read changes nothing, and one that se
   assert.deepEqual(topicEntries(reset, defaults), topicEntries(defaults, defaults));
 });
 
-test("without kafka.exactConfigs, a client that sends back the default size leaves the limit of a record alone", () => {
+test("a client that sends back the default size allows records of that size", () => {
   const sent = replacingEdits(topicEntries(defaults, defaults));
-  const recordLimit = (topic: TopicState, isExact: boolean, edits = sent) =>
-    keepingChangeOf(edits, { topic, defaults, isExact }).settings?.recordBytesMax;
-  assert.deepEqual([recordLimit(defaults, false), recordLimit(defaults, true)], [undefined, 2 ** 21]);
-  assert.equal(recordLimit(after(defaults, set("max.message.bytes", "10000000")), false), 0);
-  assert.equal(recordLimit(defaults, false, [edit("max.message.bytes", "2000000")]), 2_000_000);
+  const change = keepingChangeOf(sent, { topic: defaults, defaults });
+  assert.equal(change.settings?.recordBytesMax, 2 ** 21);
 });
 
 test("a client that sends back what it has read can raise segment.ms, and a smaller max.compaction.lag.ms wins each time it is sent", () => {

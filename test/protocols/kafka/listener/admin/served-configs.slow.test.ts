@@ -85,19 +85,6 @@ test("the limit of a batch applies to what the producer has sent, and damaged re
   assert.equal((await kafka.produce("packed", kafkaBatch(RECORDS))).errorCode, ErrorCode.MESSAGE_TOO_LARGE);
 });
 
-test("without kafka.exactConfigs, batches and the limit of a record stay as in 0.4, with a warning", async () => {
-  await using kafka = await start("--kafka-exact-configs=false");
-  await kafka.create("orders", { "compression.type": "zstd", "max.message.bytes": String(2 ** 21) });
-  await kafka.produce("orders", kafkaBatch(RECORDS));
-  assert.equal(kafkaCompressionOf(await kafka.fetch("orders", 0)), 0);
-  const large = kafkaBatch([kafkaRecord("a", "x".repeat(1_500_000))]);
-  assert.equal((await kafka.produce("orders", large)).errorCode, ErrorCode.MESSAGE_TOO_LARGE);
-  assert.deepEqual(kafka.warnings(), [
-    'compression.type is "zstd", but batches are stored as they arrive; set kafka.exactConfigs',
-    'max.message.bytes is "2097152", but a record is still limited to 1 MiB; set kafka.exactConfigs, and set the value again',
-  ]);
-});
-
 test("a value that is clamped or has no effect is logged, and a default is not", async () => {
   await using kafka = await start();
   const harmless = { "retention.bytes": "-5", "index.interval.bytes": "4096", "retention.ms": "9223372036854775807" };

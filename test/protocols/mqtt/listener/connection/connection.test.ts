@@ -26,28 +26,23 @@ test("CONNACK announces the broker's limits, and what it has changed", async () 
   );
 });
 
-test("CONNACK announces the size that a record can take, unless a setting forbids it", async () => {
-  for (const [announceRecordLimit, expected] of [
-    [true, 2_097_152],
-    [false, 3_000_000],
-  ] as const) {
-    const scene = await ListenerScene.start({ settings: { packetBytesMax: 3_000_000, announceRecordLimit } });
-    assert.equal((await scene.connect()).connack?.properties?.maximumPacketSize, expected);
-  }
+test("CONNACK announces the size that a record can take", async () => {
+  const scene = await ListenerScene.start({ settings: { packetBytesMax: 3_000_000 } });
+  assert.equal((await scene.connect()).connack?.properties?.maximumPacketSize, 2_097_152);
 });
 
 test("a refused CONNECT gets the code of its version, and nothing behind it is handled", async () => {
-  const scene = await ListenerScene.start({ settings: { connackWhenUnavailable: true } });
-  scene.onEvent = (_, finish) => finish(new QuireError("NOT_READY", "no leader"));
+  const scene = await ListenerScene.start();
+  scene.onEvent = (_, finish) => finish(new QuireError("PERMISSION_DENIED", "no rule"));
   for (const [version, first, answer] of [
     [4, connectPacket({ protocolId: "MQIsdp", protocolVersion: 4, clientId: "c" }), "connack 0x1,end"],
-    [4, connectPacket({ protocolId: "MQIsdp", protocolVersion: 3, clientId: "c" }), "connack 0x3,end"],
+    [4, connectPacket({ protocolId: "MQIsdp", protocolVersion: 3, clientId: "c" }), "connack 0x5,end"],
     [4, Buffer.from("100c00044d515454040000000000", "hex"), "connack 0x2,end"],
-    [4, connectPacket({ protocolVersion: 4 }), "connack 0x3,end"],
+    [4, connectPacket({ protocolVersion: 4 }), "connack 0x5,end"],
     [4, Buffer.from("100c00044d515454040300000000", "hex"), "end"],
     [5, Buffer.from("100d00044d51545405030000000000", "hex"), "connack 0x81,end"],
     [5, PING, "end"],
-    [5, connectPacket(), "connack 0x88,end"],
+    [5, connectPacket(), "connack 0x87,end"],
     [5, connectPacket({ clientId: "c".repeat(513) }), "connack 0x85,end"],
     [5, connectPacket({ properties: { authenticationMethod: "GS2-KRB5" } }), "connack 0x8c,end"],
     [5, connectPacket({ properties: { maximumPacketSize: 8 } }), "connack 0x95,end"],

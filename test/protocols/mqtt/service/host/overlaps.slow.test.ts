@@ -44,19 +44,3 @@ test("each copy continues its own exchange after the death of its host and coord
     assert.deepEqual([rest[0]?.messageId, rest[1]?.messageId], unanswered);
     assert.deepEqual(await mqtt.payloads(second), []);
   }));
-
-test("without mqtt.splitOverlaps, one copy has the highest QoS and all identifiers [v5 3.3.4-4]", () =>
-  MqttScenario.run(
-    async (mqtt) => {
-      for (const options of [{}, persistent("flow")]) {
-        const client = await mqtt.raw(1, options);
-        await subscribeThrice(client);
-        for (const qos of [0, 2] as const) {
-          await client.publish("s/door", "open", { qos });
-          assert.equal(summary(await client.receive()), `open q${qos} for 1,2,3`);
-        }
-        assert.deepEqual(await mqtt.payloads(client), []);
-      }
-    },
-    { flags: { "mqtt-split-overlaps": "false" } },
-  ));

@@ -41,22 +41,17 @@ test("the C++ client, which returns a message without its topic and id, gets tha
   assert.equal((await sendBack(client, "G", messages[0], unnamed)).code, SUCCESS);
 });
 
-for (const [compatibility, expected] of [
-  ["0.5", ["true DefaultRegion", "1 DefaultRegion"]],
-  ["0.4", ["undefined undefined", "undefined undefined"]],
-] as const) {
-  test(`with the defaults of ${compatibility}, consumers get these properties of the broker: ${expected}`, async () => {
-    await using mq = await startRocketmqCluster({ settings: { compatibility } });
-    await mq.quire.topic("Orders").create({ partitions: 1 });
-    const client = mq.remoting();
-    const { fields } = await client.send("Orders", "paid", { properties: { UNIQ_KEY: "1", TRAN_MSG: "true" } });
-    await client.request(RequestCode.END_TRANSACTION, { transactionId: fields["transactionId"], commitOrRollback: 8 });
-    await client.send("Orders", "remind", { properties: { DELAY: "1" } });
-    await mq.cluster.clock.advance(3_000);
-    const { messages } = await pullFrom(client, "Orders", 0);
-    assert.deepEqual(
-      messages.map(({ properties }) => `${properties["TRAN_MSG"] ?? properties["DELAY"]} ${properties["MSG_REGION"]}`),
-      expected,
-    );
-  });
-}
+test("consumers get the properties that a broker of RocketMQ adds", async () => {
+  await using mq = await startRocketmqCluster();
+  await mq.quire.topic("Orders").create({ partitions: 1 });
+  const client = mq.remoting();
+  const { fields } = await client.send("Orders", "paid", { properties: { UNIQ_KEY: "1", TRAN_MSG: "true" } });
+  await client.request(RequestCode.END_TRANSACTION, { transactionId: fields["transactionId"], commitOrRollback: 8 });
+  await client.send("Orders", "remind", { properties: { DELAY: "1" } });
+  await mq.cluster.clock.advance(3_000);
+  const { messages } = await pullFrom(client, "Orders", 0);
+  assert.deepEqual(
+    messages.map(({ properties }) => `${properties["TRAN_MSG"] ?? properties["DELAY"]} ${properties["MSG_REGION"]}`),
+    ["true DefaultRegion", "1 DefaultRegion"],
+  );
+});

@@ -12,9 +12,7 @@ import { type AclFilter, matches } from "./acl-filter.ts";
 /** The rule to add for an ACL, or its refusal. */
 export type Creation = AccessRule | QuireError;
 
-export interface AclSupport {
-  /** The setting `kafka.exactAcls`. */
-  readonly isExact: boolean;
+interface AclSupport {
   /** Whether `auth.mode` is required. Otherwise, a client without a login may do everything. */
   readonly requiresLogins?: boolean | undefined;
 }
@@ -60,8 +58,6 @@ function operationFor(rule: AccessRule, hasSibling: HasSibling, support: AclSupp
   const { operation, resource } = rule;
   if (holderOf(rule.principal) === `user:${ANONYMOUS_USER}` && !support.requiresLogins)
     invalid("no rule restricts User:ANONYMOUS here; require a login with auth.mode, and use an anonymous listener");
-  if (operation === "create-topics" && !support.isExact)
-    invalid("CREATE on the cluster has an effect only with kafka.exactAcls; set it, or use CREATE on the topic *");
   const isPart = resource === "topic" && (operation === "add-partitions" || operation === "alter-configs");
   const isWhole = isPart && hasSibling("add-partitions") && hasSibling("alter-configs");
   return isWhole ? "alter" : operation;
@@ -82,19 +78,13 @@ export interface Deletion {
  * Without exact ACLs, half of a rule that allows takes the whole rule with it. Half of a rule that denies cannot,
  * because that would allow the other half.
  */
-export function deletionOf(
-  filters: readonly AclFilter[],
-  rule: AccessRule,
-  { isExact }: AclSupport,
-): Deletion | undefined {
+export function deletionOf(filters: readonly AclFilter[], rule: AccessRule): Deletion | undefined {
   const all = aclsOf(rule).map((acl) => ({ acl, filter: filters.findIndex((filter) => matches(filter, acl)) }));
   const acls = all.filter(({ filter }) => filter >= 0);
   const [first] = acls;
   if (first === undefined) return undefined;
   const rest = partsOf(rule).find((_, at) => all[at]?.filter === -1);
-  if (rest === undefined) return { rule, acls };
-  if (isExact || rule.deny) return { rule, acls, rest };
-  return { rule, acls: all.map(({ acl }) => ({ acl, filter: first.filter })) };
+  return rest === undefined ? { rule, acls } : { rule, acls, rest };
 }
 
 export const distinctRules = (rules: readonly AccessRule[]): AccessRule[] => [

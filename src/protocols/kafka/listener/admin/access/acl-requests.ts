@@ -12,15 +12,9 @@ import type { DeleteAclsRequest, DeleteAclsResponse } from "../../../protocol/ge
 import type { DescribeAclsRequest, DescribeAclsResponse } from "../../../protocol/generated/describe-acls.ts";
 import type { KafkaCall, KafkaEdge } from "../../server/api.ts";
 import { checkCount, flatMapAll, need } from "../admin-steps.ts";
-import { hasExactAcls } from "../finer-rights.ts";
 import { type Outcome, outcomeOf, SUCCESS } from "../refusal.ts";
-import { type AclSupport, creationsOf, deletionOf, distinctRules } from "./acl-changes.ts";
+import { creationsOf, deletionOf, distinctRules } from "./acl-changes.ts";
 import { matches } from "./acl-filter.ts";
-
-const supportOf = (edge: KafkaEdge): AclSupport => ({
-  isExact: hasExactAcls(edge),
-  requiresLogins: edge.settings.requiresLogins,
-});
 
 export async function describeAcls(
   { routing }: KafkaEdge,
@@ -53,7 +47,7 @@ export async function createAcls(
     await need(call, "alter", "cluster");
     const access = await newestAccess(edge.routing);
     const acls = creations.map(({ resourcePatternType, ...acl }) => ({ ...acl, patternType: resourcePatternType }));
-    const decided = creationsOf(acls, (principal) => access.rulesOf(principal), supportOf(edge));
+    const decided = creationsOf(acls, (principal) => access.rulesOf(principal), edge.settings);
     const add = distinctRules(decided.flatMap((each) => (each instanceof QuireError ? [] : each)));
     // With only the other ACLs in force, users could do what the refused one was meant to prevent.
     const refusedDenial = decided.find(
@@ -84,9 +78,7 @@ export async function deleteAcls(
     // A large deletion takes several changes. Rules that deny go last, so that no step allows more than the start or
     // the end.
     const rules = [...(await newestAccess(edge.routing)).rules()];
-    const deletions = await flatMapAll(call, rules, (rule) =>
-      [deletionOf(filters, rule, supportOf(edge)) ?? []].flat(),
-    );
+    const deletions = await flatMapAll(call, rules, (rule) => [deletionOf(filters, rule) ?? []].flat());
     deletions.sort((a, b) => Number(a.rule.deny) - Number(b.rule.deny));
     const filterResults = filters.map(() => ({ ...SUCCESS, matchingAcls: [] as (Acl & Outcome)[] }));
     let outcome = SUCCESS;

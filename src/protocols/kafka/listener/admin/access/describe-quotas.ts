@@ -22,7 +22,7 @@ export async function describeQuotas(
   call: KafkaCall,
 ): Promise<DescribeClientQuotasResponse> {
   try {
-    await needConfigs(edge, call, "cluster");
+    await needConfigs(call, "cluster");
     checkComponents(filter);
     const quotas = [...(await newestAccess(edge.routing)).quotas()];
     return { ...SUCCESS, entries: await flatMapAll(call, quotas, (quota) => quotaEntries(filter, [quota])) };

@@ -120,11 +120,7 @@ async function editTopic(
   const { routing } = edge;
   for (let attempt = 1; ; attempt++) {
     const topic = await newestTopic(routing, name, call);
-    const change = keepingChangeOf(edits, {
-      topic,
-      defaults: defaultStateFor(topic, defaultsOf(edge)),
-      isExact: edge.settings.exactConfigs?.(),
-    });
+    const change = keepingChangeOf(edits, { topic, defaults: defaultStateFor(topic, defaultsOf(edge)) });
     if (validateOnly) checkOwnedTopicChange(queueOwning(routing.view, name), topic, change);
     if (validateOnly) checkSchemasChange(topic, change.settings);
     if (validateOnly) return;

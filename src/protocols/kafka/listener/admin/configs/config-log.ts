@@ -16,7 +16,7 @@ export interface ConfigLog {
   accepted(call: KafkaCall, topic: TopicState & { readonly name: string }, edits: readonly ConfigEdit[]): void;
 }
 
-export function configLog({ routing, logger, settings }: KafkaEdge): ConfigLog {
+export function configLog({ routing, logger }: KafkaEdge): ConfigLog {
   const logRefusal = limitFailureLog(routing.clock, (fields) =>
     logger.warn(fields, "refused a topic configuration of a Kafka client"),
   );
@@ -29,19 +29,18 @@ export function configLog({ routing, logger, settings }: KafkaEdge): ConfigLog {
         logRefusal(hostOf(caller.address), `topic ${shown(topic)}: ${errorMessage}`);
     },
     accepted({ caller }, topic, edits) {
-      for (const why of unservedConfigs(topic, edits, settings.exactConfigs?.() === true))
-        logUnserved(hostOf(caller.address), why, { topic: topic.name });
+      for (const why of unservedConfigs(topic, edits)) logUnserved(hostOf(caller.address), why, { topic: topic.name });
     },
   };
 }
 
 /** Returns a sentence for each value that `edits` have set and that is not in force in `topic`. */
-export function unservedConfigs(topic: TopicState, edits: readonly ConfigEdit[], isExact: boolean): string[] {
+export function unservedConfigs(topic: TopicState, edits: readonly ConfigEdit[]): string[] {
   return edits.flatMap(({ name, value, configOperation }) => {
     const config = TOPIC_CONFIGS.find((each) => each.name === name);
     if (config === undefined || value === null || configOperation !== ConfigOperation.set) return [];
     const text = value.trim();
-    const why = config.whyUnserved?.({ name, text }, topic, isExact);
+    const why = config.whyUnserved?.({ name, text }, topic);
     return why === undefined ? [] : `${name} is ${shown(text)}, but ${why}`;
   });
 }

@@ -45,14 +45,14 @@ export async function describeConfigs(
 async function entriesOf(edge: KafkaEdge, resource: ConfigResource, call: KafkaCall): Promise<ConfigEntry[]> {
   const { resourceName: name } = resource;
   if (kindOf(resource) === "group") {
-    await needConfigs(edge, call, "group", name);
+    await needConfigs(call, "group", name);
     return groupEntries(edge.routing, name);
   }
   if (kindOf(resource) === "topic") {
-    await needConfigs(edge, call, "topic", name);
+    await needConfigs(call, "topic", name);
     return topicEntries(await userTopic(edge.routing, name, call), defaultsOf(edge));
   }
-  await needConfigs(edge, call, "cluster");
+  await needConfigs(call, "cluster");
   // The empty name asks for what was set for all brokers at run time.
   if (name === "") return [];
   const { self } = edge.routing.view;

@@ -85,7 +85,7 @@ function stateWith(kept: readonly Kept[], start: TopicState): TopicState {
 /** Like `changeOf`, and keeps the given texts. @throws QuireError for the first invalid edit */
 export function keepingChangeOf(
   edits: readonly ConfigEdit[],
-  { topic, defaults, isExact }: Record<"topic" | "defaults", TopicState> & { readonly isExact?: boolean | undefined },
+  { topic, defaults }: Record<"topic" | "defaults", TopicState>,
 ): ConfigChange {
   const values = new Map(describedConfigs(topic, defaults).map(({ config, value }) => [config.name, value]));
   const unedited = SEGMENT_AGES.filter((name) => !edits.some((edit) => edit.name === name));
@@ -93,12 +93,7 @@ export function keepingChangeOf(
     unedited.length === 1
       ? unedited.map((name) => ({ name, value: values.get(name) ?? null, configOperation: ConfigOperation.set }))
       : [];
-  const exact = changeOf([...edits, ...repeated], topic, defaults);
-  // A tool that sends back the default of max.message.bytes would raise the limit of a record.
-  const change =
-    !isExact && exact.settings?.recordBytesMax === defaults.settings.batchBytesMax
-      ? withFormerRecordLimit(exact, topic)
-      : exact;
+  const change = changeOf([...edits, ...repeated], topic, defaults);
   const texts = edits.flatMap((edit) => {
     const before = values.get(edit.name);
     if (before === undefined) return [];
@@ -108,13 +103,6 @@ export function keepingChangeOf(
   return texts.length === 0
     ? change
     : { ...change, settings: { ...change.settings, kafkaConfigs: Object.fromEntries(texts) } };
-}
-
-/** Keeps the topic's limit of a record, unless it exceeds the new limit of a batch. */
-function withFormerRecordLimit(change: ConfigChange, topic: TopicState): ConfigChange {
-  const { recordBytesMax = 0, ...settings } = change.settings ?? {};
-  const isTooLarge = (topic.settings.recordBytesMax ?? 0) > recordBytesMax;
-  return { ...change, settings: isTooLarge ? { ...settings, recordBytesMax: 0 } : settings };
 }
 
 function keptText({ value, configOperation }: ConfigEdit, before: string): string | null {

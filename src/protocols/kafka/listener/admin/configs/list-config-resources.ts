@@ -16,7 +16,7 @@ export async function listConfigResources(
   request: ListConfigResourcesRequest,
   call: KafkaCall,
 ): Promise<ListConfigResourcesResponse> {
-  const errorCode = await needConfigs(edge, call, "cluster").catch((thrown: unknown) => toErrorCode(thrown, "cluster"));
+  const errorCode = await needConfigs(call, "cluster").catch((thrown: unknown) => toErrorCode(thrown, "cluster"));
   if (errorCode !== undefined) return { errorCode };
   const { view, queues } = edge.routing;
   const types = new Set(call.version === 0 ? [ResourceType.clientMetrics] : request.resourceTypes);

@@ -48,12 +48,8 @@ export interface TopicConfig {
   set(given: Given, state: TopicState): ConfigChange;
   /** Whether an accepted value may be read back. Default: if setting it again would not change what `show` returns. */
   holds?(given: Given, state: TopicState): boolean;
-  /**
-   * Returns why an accepted value is not in force in the changed topic, with a remedy.
-   *
-   * @param isExact the setting `kafka.exactConfigs`
-   */
-  whyUnserved?(given: Given, state: TopicState, isExact: boolean): string | undefined;
+  /** Returns why an accepted value is not in force in the changed topic, with a remedy. */
+  whyUnserved?(given: Given, state: TopicState): string | undefined;
 }
 
 type Meaning = Pick<TopicConfig, "doc" | "show" | "set" | "holds" | "whyUnserved">;
@@ -72,9 +68,9 @@ const nearestInForce = (value: number | string): string =>
 const clamped = (name: string, type: "int" | "long", brokerName: string, meaning: Meaning): TopicConfig =>
   row(name, type, brokerName, {
     ...meaning,
-    whyUnserved(given, state, isExact) {
+    whyUnserved(given, state) {
       const inForce = meaning.show(state);
-      if (Math.max(-1, Number(given.text)) === Number(inForce)) return meaning.whyUnserved?.(given, state, isExact);
+      if (Math.max(-1, Number(given.text)) === Number(inForce)) return meaning.whyUnserved?.(given, state);
       const isUnlimited = inForce === "-1" && given.text === LONG_MAX;
       return isUnlimited ? undefined : nearestInForce(inForce);
     },
@@ -191,10 +187,6 @@ const MAPPED: readonly TopicConfig[] = [
     doc: "Quire's batchBytesMax. A value above 1 MiB also sets recordBytesMax, to at most 17 MiB.",
     show: ({ settings }) => String(Math.max(settings.batchBytesMax, settings.recordBytesMax ?? 0)),
     set: (given, state) => change(sizesOf(given, state)),
-    whyUnserved: ({ text }, { settings }, isExact) =>
-      !isExact && Number(text) > USUAL_RECORD_BATCH_BYTES && !settings.recordBytesMax
-        ? "a record is still limited to 1 MiB; set kafka.exactConfigs, and set the value again"
-        : undefined,
   }),
   row("message.timestamp.type", "string", "log.message.timestamp.type", {
     doc: "Quire's timestampType.",
@@ -346,10 +338,6 @@ const UNMAPPED: readonly TopicConfig[] = [
     set(given) {
       oneOf(given, ["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"]);
       return {};
-    },
-    whyUnserved({ text }, _topic, isExact) {
-      if (text.toLowerCase() === "producer") return undefined;
-      return isExact ? undefined : "batches are stored as they arrive; set kafka.exactConfigs";
     },
   }),
   ignored("compression.gzip.level", "int", "compression.gzip.level", "-1"),

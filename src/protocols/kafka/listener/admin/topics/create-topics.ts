@@ -39,7 +39,7 @@ export async function createTopics(
       const { name } = topic;
       try {
         if (isRepeated) refuseRepeated(name);
-        const creating = (await callToCreate(edge, call, name)) ?? refuseOperation(call, "create", "topic", name);
+        const creating = (await callToCreate(call, name)) ?? refuseOperation(call, "create", "topic", name);
         return await audited(call, validateOnly ? undefined : auditedTopic(topic), () =>
           create(edge, { topic, validateOnly }, creating, log).catch((thrown: unknown) => {
             throw existingOr(edge, name, thrown);
@@ -62,11 +62,11 @@ async function create(
 ): Promise<CreatableTopicResult> {
   checkReady(edge.routing.view);
   const defaults = defaultsOf(edge);
-  const request = topicRequestOf(topic, defaults, edge.settings.exactConfigs?.());
+  const request = topicRequestOf(topic, defaults);
   const created = await createTopic(edge.routing, { ...request, validateOnly }, call);
   if (!validateOnly) log.accepted(call, created, editsOf(topic));
   const result = { name: topic.name, topicId: created.topicId || ZERO_UUID, ...SUCCESS };
-  if (!seesConfigs(edge, call, "topic", topic.name))
+  if (!seesConfigs(call, "topic", topic.name))
     return { ...result, topicConfigErrorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, configs: [] };
   return {
     ...result,

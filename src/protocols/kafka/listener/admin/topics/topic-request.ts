@@ -14,7 +14,7 @@ import { refuse } from "../refusal.ts";
 const DEFAULT = -1;
 
 /** @throws QuireError for a request that the controller need not see */
-export function topicRequestOf(topic: CreatableTopic, defaults: ClusterDefaults, isExact?: boolean): TopicRequest {
+export function topicRequestOf(topic: CreatableTopic, defaults: ClusterDefaults): TopicRequest {
   checkTopicName(topic.name);
   if (KAFKA_INTERNAL_TOPICS.has(topic.name)) {
     refuse(
@@ -24,7 +24,7 @@ export function topicRequestOf(topic: CreatableTopic, defaults: ClusterDefaults,
   }
   const shape = topic.assignments.length === 0 ? countedShape(topic, defaults) : assignedShape(topic);
   const state = defaultState({ ...defaults, replicas: shape.replicas });
-  const change = keepingChangeOf(editsOf(topic), { topic: state, defaults: state, isExact });
+  const change = keepingChangeOf(editsOf(topic), { topic: state, defaults: state });
   return { name: topic.name, ...shape, ...change };
 }
 

@@ -93,7 +93,7 @@ async function takeBack(
     const next = level || FIRST_LEVEL + reconsumeTimes;
     const retry = {
       failure,
-      record: retryRecord(record, failure, edge.settings.brokerProperties() ? next : 0),
+      record: retryRecord(record, failure, next),
       level: next,
     };
     // A request with another level is no repetition, and its retry may be due much sooner.
@@ -144,7 +144,7 @@ export function retrySendOf(topic: string): SpecialSend | undefined {
     }
     const retry = {
       failure,
-      record: retryRecord(recordOf(message), failure, message.hasBrokerProperties ? level : 0),
+      record: retryRecord(recordOf(message), failure, level),
       id: `retry ${routing.random.uuid()}`,
     };
     return sendAnswer(edge, message, await retryLater(edge, { ...retry, level }, call));

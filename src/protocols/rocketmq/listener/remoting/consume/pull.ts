@@ -201,7 +201,6 @@ async function takeMessages({ edge, request, call, peer }: Pull, cursor: QueueCu
   const { language } = peer;
   const storeHost = storeHostFor(edge, peer);
   const topicTag = language === CPP ? tagOf(topic) : undefined;
-  const hasBrokerProperties = edge.settings.brokerProperties();
   // A stored retry may lack the mark of its source, so the retries of other groups are checked here too.
   const checksSources = call.permissions !== undefined && groupOfRetryTopic(topic) !== undefined;
   const { messages } = taken;
@@ -227,7 +226,6 @@ async function takeMessages({ edge, request, call, peer }: Pull, cursor: QueueCu
         topicTag,
         storeHost,
         language,
-        hasBrokerProperties,
       });
       if (bytes > 0 && bytes + message.length > bytesMax) break;
       taken.bytes += message.length;

@@ -1,0 +1,22 @@
+/** The settings that release 0.6.0 has removed. A broker refuses them, because it would not behave as they say. */
+export const REMOVED_SETTINGS: readonly string[] = [
+  "compatibility",
+  "amqp.exactManagement",
+  "amqp.exactPriorities",
+  "amqp.keysInOnePartition",
+  "amqp.livePrefetch",
+  "auth.strictRules",
+  "kafka.exactAcls",
+  "kafka.exactConfigs",
+  "mqtt.announceRecordLimit",
+  "mqtt.connackWhenUnavailable",
+  "mqtt.dottedFilters",
+  "mqtt.orderWills",
+  "mqtt.privateBridges",
+  "mqtt.splitOverlaps",
+  "mqtt.strictMessages",
+  "mqtt.topicTakesPackets",
+  "retention.limitsSegmentAge",
+  "rocketmq.brokerProperties",
+  "tiering.detectCopies",
+];
