@@ -1,4 +1,3 @@
-import { features } from "../../src/base/feature-level.ts";
 import { nodeId } from "../../src/base/ids.ts";
 import type { Obstacle, ObstacleReason } from "../../src/core/cluster/rebuild/absence.ts";
 import * as obstacles from "../../src/core/cluster/rebuild/obstacles.ts";
@@ -16,7 +15,6 @@ const OF_BROKER: Record<Exclude<ObstacleReason, StrandedReason>, Obstacle> = {
   cancelled: obstacles.cancelled(ABSENT),
   "several-machines": obstacles.severalMachines([OTHER]),
   "no-answer": obstacles.noAnswer([OTHER]),
-  "feature-level": obstacles.lowFeatureLevel(features.rebuild.level - 1),
 };
 
 const OF_PARTITIONS: Record<StrandedReason, Obstacle> = {

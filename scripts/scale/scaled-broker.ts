@@ -35,7 +35,10 @@ const infoOf = (id: number): BrokerInfo => ({
 
 export class ScaledBroker {
   readonly scheduler = new Scheduler(clock);
-  readonly machine = createMetadata(makeFoundingRecord("scale", "", [1, 2, 3].map(infoOf)), this.scheduler);
+  readonly machine = createMetadata(
+    makeFoundingRecord("scale", "", [1, 2, 3].map(infoOf), NEWEST_FEATURE_LEVEL),
+    this.scheduler,
+  );
   readonly view = new LocalView({
     self: nodeId(1),
     incarnation: "disk-1",
@@ -79,7 +82,6 @@ export class ScaledBroker {
   async start(brokers: number): Promise<void> {
     await this.reconciler.start();
     for (let id = 2; id <= brokers; id++) this.connect(nodeId(id));
-    await this.controller.raiseFeatureLevel();
     for (let id = 4; id <= brokers; id++) await this.controller.registerBroker(infoOf(id), NEWEST_FEATURE_LEVEL);
   }
 

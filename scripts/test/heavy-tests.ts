@@ -48,7 +48,6 @@ export const HEAVY_TESTS: readonly string[] = [
   "test/system/secure-client.test.ts",
   "test/system/secured-cluster.test.ts",
   "test/system/transaction-protocol.test.ts",
-  "test/system/upgrade-from-0.2.test.ts",
   "test/tools/backup/job-features.slow.test.ts",
   "test/tools/doctor/recover-tiers.slow.test.ts",
 ];

@@ -28,8 +28,8 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** Many tests wait for timers or other processes, so one process for each core would leave the cores partly idle. */
 const PROCESSES = Math.min(availableParallelism() + 1, 8);
 
-/** These take minutes, and belong to the long suites `releases` and `bench`. They run only if a path names them. */
-const OF_LONG_SUITES = /\/(upgrade-from-0\.3|bench-restarts|bench-command|bench-profile)\./;
+/** These take minutes, and belong to the long suite `bench`. They run only if a path names them. */
+const OF_LONG_SUITES = /\/(bench-restarts|bench-command|bench-profile)\./;
 
 /** A file has more cases if it reads the variable itself, or through a scenario with a fault at every step. */
 const hasMoreCases = (path: string): boolean => /TEST_THOROUGH|EveryStep\(/.test(readFileSync(path, "utf8"));

@@ -6,6 +6,8 @@
  * Code asks `supports` before it uses a feature, and refuses a request with `requireFeature` from `refusals.ts`.
  */
 export const OLDEST_FEATURE_LEVEL = 1;
+/** A broker serves only at this level or above, and links only to brokers that support it. */
+export const FEATURE_LEVEL_MIN = 11;
 export const NEWEST_FEATURE_LEVEL = 11;
 
 /** The release that has closed each level, or will, and the first commit of the level. Index 0 is level 1. */

@@ -86,12 +86,12 @@ export class BackgroundJobs {
 }
 
 /** Creates the job that keeps this broker's addresses and rack in the cluster metadata up to date. */
-function createRegistration(
+export function createRegistration(
   { self, listeners, config, formationPeers, ports, logger, fatal }: BrokerContext,
-  { view }: BackgroundJobsParts,
+  { view }: Pick<BackgroundJobsParts, "view">,
 ): Registration {
   return new Registration({
-    // The founding record never has the addresses of listeners, because founders may run an earlier release.
+    // The founding record never has the addresses of listeners.
     self: { ...self, ...hasListeners(advertisedBy(listeners)) },
     view,
     // This broker's own peer server passes the request to the controller, which may be this broker.

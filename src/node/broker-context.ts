@@ -19,8 +19,6 @@ export interface BrokerContext {
   readonly config: Config;
   readonly membership: ClusterMembership;
   readonly self: BrokerInfo;
-  /** The newest feature level that this broker announces. */
-  readonly featureLevel: number;
   /** The address on which the server for clients listens (`host:port`). */
   readonly listen: string;
   /** The address at which browsers reach this broker's console (`host:port`). Empty if this broker serves no HTTP. */

@@ -1,6 +1,7 @@
 import type { PublicServer } from "../api/server.ts";
 import { describeDisk } from "../base/cluster/disk-health.ts";
 import { addressFields } from "../base/cluster/listener-addresses.ts";
+import { FEATURE_LEVEL_MIN } from "../base/feature-level.ts";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.ts";
 import { limits } from "../base/limits.ts";
 import { GroupCoordinator } from "../core/broker/groups/group-coordinator.ts";
@@ -25,7 +26,7 @@ import { answerEach, ownAskLeaders } from "../server/routing/transactions/ask-le
 import { LoadSeries } from "../server/statistics/load/load-series.ts";
 import { advertisedBy } from "./addresses.ts";
 import { announceDisk } from "./announce-disk.ts";
-import { BackgroundJobs } from "./background-jobs.ts";
+import { BackgroundJobs, createRegistration } from "./background-jobs.ts";
 import type { BrokerContext } from "./broker-context.ts";
 import { addBrokerGauges } from "./broker-gauges.ts";
 import { createClientGuards } from "./create-client-guards.ts";
@@ -45,13 +46,13 @@ import { handOverAll } from "./hand-over.ts";
 import { Listeners } from "./listeners.ts";
 import { addMoveGauges, addRebuildGauges } from "./move-gauges.ts";
 import { addPartitionGauges } from "./partition-gauges.ts";
-import { raiseDataFormat } from "./raise-data-format.ts";
 import { recordCodec } from "./record-codec.ts";
 import { RollbackGuard } from "./rollback-guard.ts";
 import { type RunningProtocols, startProtocols } from "./running-protocols.ts";
 import { createMetadata } from "./state-machines.ts";
 import { addStatisticsGauges } from "./statistics-gauges.ts";
 import { explainUnusable } from "./unusable-folder.ts";
+import { awaitFeatureLevel, type GateOptions } from "./upgrade-gate.ts";
 
 /** Settings for the log of the cluster metadata. The log stays small, because snapshots replace its older entries. */
 const METADATA_LOG: LogSettings = {
@@ -75,10 +76,7 @@ function createStreams({ transport, ports, metrics }: BrokerContext, view: Local
   };
 }
 
-const createView = (
-  { self, featureLevel, ports, scheduler, config }: BrokerContext,
-  machine: MetadataMachine,
-): LocalView =>
+const createView = ({ self, ports, scheduler, config }: BrokerContext, machine: MetadataMachine): LocalView =>
   new LocalView({
     self: self.nodeId,
     incarnation: self.incarnation,
@@ -86,7 +84,6 @@ const createView = (
     clock: ports.clock,
     lane: scheduler.replication,
     failsFast: config.clients.failFast,
-    ownLevel: featureLevel,
   });
 
 /** Creates the parts of a broker, in the order of their dependencies. */
@@ -271,13 +268,12 @@ export class BrokerNode {
   }
 
   /** Opens all replicas on this broker's disk, and then serves clients. */
-  async start(): Promise<void> {
+  async start(gate: GateOptions): Promise<void> {
     const { config, membership, self, listeners, disk, ports, logger } = this.#context;
     const { metadata, view, network, replicas, controlPlane, clientServer, rollback } = this.parts;
     await rollback.start();
     announceDisk(this.#context, view, network);
     this.parts.linkMonitor.start();
-    raiseDataFormat(disk.folder, metadata, logger);
     const addLoggedBrokers = followBrokers(this.#context, this.parts);
     const spec = {
       replicaSetId: METADATA_REPLICA_SET,
@@ -296,6 +292,7 @@ export class BrokerNode {
     // the network knows only the founders.
     disk.time.start(network);
     await rollback.afterWitnesses(async () => {
+      await this.#passGate(gate);
       await this.parts.parking.load();
       await replicas.whileOpening(() => controlPlane.reconciler.start());
     });
@@ -312,6 +309,24 @@ export class BrokerNode {
       ...addressFields(advertisedBy(listeners)),
     };
     logger.info({ nodeId: self.nodeId, clusterId: membership.founding.clusterId, ...addresses }, "serving");
+  }
+
+  /** Below `FEATURE_LEVEL_MIN`, only the replica of the metadata and the registration run. */
+  async #passGate(gate: GateOptions): Promise<void> {
+    const { view, controlPlane } = this.parts;
+    const { disk } = this.#context;
+    if (view.featureLevel < FEATURE_LEVEL_MIN) {
+      const registration = createRegistration(this.#context, this.parts);
+      const checkInterruption = (): void => {
+        gate.checkInterruption();
+        // Only a broker that has started can reopen its folder.
+        if (disk.monitor.failure !== undefined) throw disk.monitor.failure;
+      };
+      await awaitFeatureLevel({ view, admin: controlPlane.controller }, { ...gate, checkInterruption }).finally(() =>
+        registration.stop(),
+      );
+    }
+    await disk.folder.raiseFormat();
   }
 
   /** Moves leaderships to other brokers, waits a limited time for running requests, and stops all parts. */

@@ -1,7 +1,5 @@
-import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.ts";
 import { nodeId } from "../base/ids.ts";
 import { type Clock, type Logger, type Metrics, noOpMetrics, silentLogger } from "../base/ports.ts";
-import { requireFeature } from "../base/refusals.ts";
 import { Scheduler } from "../base/scheduler/scheduler.ts";
 import { deferred } from "../base/waiting.ts";
 import { Formation } from "../core/cluster/formation/formation.ts";
@@ -37,6 +35,7 @@ import { refusePendingRecovery } from "./pending-recovery.ts";
 import { recordDurations } from "./record-durations.ts";
 import { type BrokerRun, ReopeningBroker, type RunOptions } from "./reopening-broker.ts";
 import type { RunningBroker } from "./running-broker.ts";
+import { awaitOlderBrokersStopped, stoppedWhileWaiting } from "./upgrade-gate.ts";
 
 export interface StartOptions {
   readonly logger?: Logger;
@@ -53,8 +52,8 @@ export interface StartOptions {
   readonly protocols?: readonly Protocol[];
   /** Used only by the simulation. */
   readonly observer?: ReplicaManagerObserver;
-  /** Used only by the simulation: the broker announces this feature level, like one of an earlier release. */
-  readonly featureLevel?: number;
+  /** Used only by the simulation: a new cluster begins at this feature level, like one of an earlier release. */
+  readonly foundingLevel?: number | undefined;
   /** Cancels the start while it waits for other brokers. After the start, use `stop`. */
   readonly signal?: AbortSignal;
 }
@@ -65,9 +64,9 @@ const PEER_GRACE_MS = 500;
 
 /**
  * Runs one broker in this process. Resolves when the broker belongs to a cluster and listens for clients. The first
- * start of a new cluster waits for all founders.
+ * start of a new cluster waits for all founders, and a broker of an older cluster waits for its upgrade.
  *
- * @throws QuireError SHUTTING_DOWN if `signal` was aborted before the broker belonged to a cluster; otherwise the
+ * @throws QuireError SHUTTING_DOWN if `signal` was aborted during such a wait; otherwise the
  *   reason why the broker cannot start, such as INVALID_SETTING, DATA_FOLDER_IN_USE, DISK_FULL, or REPLICA_FAILED if
  *   the disk fails
  */
@@ -86,7 +85,6 @@ export function startBroker(config: Config, options: StartOptions = {}): Promise
 
 async function startRun(config: Config, options: StartOptions & RunOptions): Promise<BrokerRun> {
   const { logger = silentLogger, httpAddress = "", ports = systemPorts, signal, former } = options;
-  const { featureLevel = NEWEST_FEATURE_LEVEL } = options;
   const { clock, random } = ports;
   const { metrics, ...durations } = recordDurations(options.metrics, clock);
   const scheduler = new Scheduler(clock);
@@ -99,6 +97,12 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
     return stopping;
   };
   const { promise: failed, resolve: fail } = deferred<Error>();
+  let failure: Error | undefined;
+  void failed.then((error) => (failure = error));
+  const checkInterruption = (): void => {
+    if (signal.aborted) throw stoppedWhileWaiting();
+    if (failure !== undefined) throw failure;
+  };
   let hasStarted = false;
   const { promise: lostMetadata, resolve: reportLostMetadata } = deferred<void>();
   const startAgain = (): boolean => {
@@ -110,19 +114,21 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
     undo.push(async () => transport.close());
     reportExposure(config, { logger, metrics });
     const addresses = former?.addresses ?? (await resolveAddresses(config, ports.freeAddress, heldPorts));
+    const peerClient = new PeerClient(transport.dial, clock, transport);
+    undo.push(async () => peerClient.close());
+    const formationPeers = new GrpcFormationPeers(peerClient);
+    const gate = { config, network: formationPeers, clock, logger, checkInterruption };
+    await awaitOlderBrokersStopped(ports.files, gate);
     const { audit, close: closeAudit } = await openAudit(config, clock, logger);
     undo.push(closeAudit);
     const disk = await openDisk({ config, ports, logger, metrics, scheduler, formerMonitor: former?.monitor });
     undo.push(() => disk.close());
     await refusePendingRecovery(disk.folder.store, config.dataFolder);
     const self = brokerInfoOf(config, disk.folder.identity.incarnation, addresses);
-    const peerClient = new PeerClient(transport.dial, clock, transport);
-    undo.push(async () => peerClient.close());
-    const formationPeers = new GrpcFormationPeers(peerClient);
     const { listenMs } = callTimingOf(config);
     const formation = await Formation.open({
       self,
-      featureLevel,
+      foundingLevel: options.foundingLevel,
       peers: addresses.founders,
       join: config.join,
       foundingObstacle: await foundingObstacle(config, ports.files),
@@ -170,7 +176,6 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
       config,
       membership,
       self,
-      featureLevel,
       listen: addresses.listen,
       httpAddress,
       listeners: addresses.listeners,
@@ -181,7 +186,7 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
     node = created;
     created.parts.clientServer.addForwardedServices(peerServer);
     undo.push(() => created.stop());
-    await created.start();
+    await created.start(gate);
     hasStarted = true;
     const notReady = (): string | undefined => (stopping === undefined ? created.notReady : "the broker stops");
     const ownCompleteness = new OwnCompleteness({
@@ -220,10 +225,6 @@ const partsForPeers = (node: () => BrokerNode | undefined): Omit<PeerHandlersOpt
   admin: () => node()?.parts.controlPlane.controller,
   controllerPeerAddress: () => controllerPeerAddress(node()),
   isMember: (id) => node()?.parts.view.broker(nodeId(id)) !== undefined,
-  requireFeature(feature) {
-    const view = node()?.parts.view;
-    if (view !== undefined) requireFeature(view, feature);
-  },
   completeness: () => node()?.parts.controlPlane.completeness,
   moves: () => node()?.parts.controlPlane.moveReporter,
   pipeServer: (rpc) => node()?.parts.routing.peers.pipeServer(rpc),

@@ -21,7 +21,7 @@ export function coreTimingOf({ heartbeatMs, electionTimeoutMs, suspicionMs, quie
     electionTicks: electionTimeoutMs / tickMs,
     suspicionTicks: suspicionMs / tickMs,
     quiesceTicks: idleMs / tickMs,
-    // A time that the operator has set holds for every replica set, as it does in release 0.3.0.
+    // A time that the operator has set holds for every replica set.
     quiesceTicksMin: quiesceMs === 0 ? timing.quiesceTicksMin : idleMs / tickMs,
   };
   return { tickMs, ticks };

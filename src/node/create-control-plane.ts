@@ -8,7 +8,6 @@ import type { Sizes } from "../core/cluster/moves/plan-evacuation.ts";
 import type { OwnLeaderships } from "../core/cluster/own-leaderships.ts";
 import { ProducerUses } from "../core/cluster/producer-uses.ts";
 import type { Absence } from "../core/cluster/rebuild/absence.ts";
-import { shownAbsences } from "../core/cluster/rebuild/describe-absence.ts";
 import { Reconciler } from "../core/cluster/reconciler.ts";
 import { askForMoveReports } from "../core/links/ask-for-move-reports.ts";
 import { ControllerGroups } from "../core/links/controller-groups.ts";
@@ -118,6 +117,7 @@ export function createControlPlane(
     moveReporter,
     startMoveJob: (statistics) => new MoveJob({ ...options, admin: controller, measure: () => measure(statistics) }),
     measure,
-    absences: () => shownAbsences(view, metadata.state.sections.rebuilds.absences, config.balance.rebuildAfterMs),
+    // Without a controller the notes are out of date, and no rebuild can happen.
+    absences: () => (view.controller === undefined ? [] : metadata.state.sections.rebuilds.absences),
   };
 }

@@ -1,4 +1,5 @@
 import { QuireError } from "../base/errors.ts";
+import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.ts";
 import { brokerRemoved } from "../base/refusals.ts";
 import { decodeFoundingRecord } from "../core/cluster/formation/cluster-membership.ts";
 import { LinkMonitor } from "../core/cluster/link-monitor.ts";
@@ -42,7 +43,7 @@ export function createPeerNetwork(
     electionTimeoutMs: config.timing.electionTimeoutMs,
   });
   const network: PeerNetwork = new PeerNetwork({
-    self: { ...self, clusterId: membership.founding.clusterId, featureLevel: context.featureLevel },
+    self: { ...self, clusterId: membership.founding.clusterId, featureLevel: NEWEST_FEATURE_LEVEL },
     events: {
       onMessage: (from, envelope, position) => {
         if (gate.isOpen) replicas().receive(from, envelope, position);

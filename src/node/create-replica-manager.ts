@@ -66,7 +66,6 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
     awaitsWitnesses: () => !parts.rollback.gate.isOpen,
     unsynced: new UnsyncedBytes(UNSYNCED_PER_INFLIGHT * config.produce.inflightBytesMax),
     onRecords: (from, bytes) => replicated.add(bytes, config.rack, parts.view.broker(from)?.rack),
-    featureLevel: () => metadata.state.sections.featureLevel.level,
     fillPace: new FillPace(
       ports.clock,
       context.scheduler.background("catch-up"),

@@ -9,7 +9,7 @@ import { type DataFolder, openDataFolder } from "../core/storage/data-folder.ts"
 import { DiskSpace } from "../core/storage/disk-space.ts";
 import { DiskMonitor, type FormerMonitor } from "../core/storage/health/disk-monitor.ts";
 import { watchFiles, watchStore } from "../core/storage/health/watched-ports.ts";
-import { mismatch, SMALL_LOGS_FORMAT } from "../core/storage/identity.ts";
+import { mismatch, NEWEST_DATA_FORMAT } from "../core/storage/identity.ts";
 import type { OpenStore } from "../core/storage/replica-store.ts";
 import { SegmentedLogs } from "../core/storage/segmented-logs.ts";
 import { TimeFile } from "../core/storage/time-file.ts";
@@ -98,13 +98,12 @@ export async function openDisk(options: DiskOptions): Promise<Disk> {
     journal: { folder: folder.journal, appendBytesMax: config.journal.appendBytesMax },
     small: {
       logBytesMax: config.disk.smallLogBytesMax,
-      isAllowed: () => folder.identity.formatVersion >= SMALL_LOGS_FORMAT,
+      isAllowed: () => folder.identity.formatVersion >= NEWEST_DATA_FORMAT,
     },
     marks: stamped.stamps.marks,
     scheduler,
     store,
     cacheBytes: config.cache.bytesMax,
-    raiseDataFormat: () => folder.raiseFormat(2),
   });
   return {
     folder,

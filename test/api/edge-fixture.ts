@@ -5,7 +5,6 @@ import type { Readiness } from "../../src/api/health.ts";
 import type { MethodTable } from "../../src/api/method-row.ts";
 import { createMethodTable } from "../../src/api/method-table.ts";
 import { PublicServer } from "../../src/api/server.ts";
-import { OLDEST_FEATURE_LEVEL } from "../../src/base/feature-level.ts";
 import { KIB, MIB } from "../../src/base/limits.ts";
 import { silentLogger } from "../../src/base/ports.ts";
 import type { Completeness } from "../../src/core/cluster/completeness-survey.ts";
@@ -93,7 +92,7 @@ export async function startEdge(
   const metrics = new MemoryMetrics();
   const peerClient = new PeerClient(dial, clock);
   // These brokers have no server for brokers, so they forward requests to the public address.
-  const calls = new ForwardedCalls(peerClient, { featureLevelOf: () => OLDEST_FEATURE_LEVEL }, metrics);
+  const calls = new ForwardedCalls(peerClient, { isAlive: () => true }, metrics);
   const connect: ConnectBroker = (to, call) => new GrpcRemoteBroker(calls, to, call);
   const routing = createRouting(broker, {
     connect,

@@ -140,5 +140,4 @@ const open = (folder: string): Promise<Log> =>
     openSegments: new OpenSegments(nodeFiles, 64),
     isNew: false,
     bootId: "",
-    raiseDataFormat: async () => undefined,
   });

@@ -12,7 +12,7 @@ function idleMsWith(flags: Readonly<Record<string, string>>): number[] {
 test("by default, a replica set sleeps early after a single request", () =>
   assert.deepEqual(idleMsWith({}), [50, 1_000]));
 
-test("a given timing.quiesceMs holds for every replica set, also if it is the default of release 0.3.0", () => {
+test("a given timing.quiesceMs holds for every replica set", () => {
   assert.deepEqual(idleMsWith({ "timing-quiesce-ms": "1s" }), [1_000, 1_000]);
   assert.deepEqual(idleMsWith({ "timing-quiesce-ms": "1h" }), [3_600_000, 3_600_000]);
 });

@@ -73,4 +73,5 @@ export const INTENDED_CHANGES: Readonly<Record<Release, readonly IntendedChange[
     },
   ],
   "0.4.0": [],
+  "0.5.0": [],
 };

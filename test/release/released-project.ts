@@ -121,6 +121,7 @@ function helpers(installed: string): Record<Release, Replacements> {
     "0.2.0": before03,
     "0.3.0": since03,
     "0.4.0": since03,
+    "0.5.0": since03,
   };
 }
 

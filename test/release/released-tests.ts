@@ -120,6 +120,7 @@ export const RELEASED_TESTS: Readonly<Record<Release, readonly string[]>> = {
     "testing/clock.slow",
     "testing/faults",
   ],
+  "0.5.0": [],
 };
 
 /** These tests replace or call internal functions. */
@@ -170,4 +171,5 @@ export const LEFT_OUT: Readonly<Record<Release, readonly string[]>> = {
     "a table has a key that was compacted for a later record in a child",
     "a table does not keep a deleted key that a former leader",
   ],
+  "0.5.0": [],
 };

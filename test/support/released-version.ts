@@ -4,6 +4,7 @@ import {
   existsSync,
   mkdirSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   symlinkSync,
@@ -37,9 +38,18 @@ export const RELEASES = {
     main: "program/main.js",
     compile: generateAndTranspile,
   },
+  "0.5.0": {
+    commit: "92f8b41f",
+    paths: "src proto scripts package.json tsconfig.json",
+    main: "program/main.js",
+    compile: generateAndTranspile,
+  },
 } as const;
 
 export type Release = keyof typeof RELEASES;
+
+/** The release from which an upgrade rolls. */
+export const LAST_RELEASE: Release = "0.5.0";
 
 export interface ReleasedVersion {
   /** Contains its `src` and `dist`. */
@@ -60,6 +70,24 @@ export function releasedVersion(release: Release = "0.1.0"): ReleasedVersion | s
   const folder = join(root, "dist", `released-${commit}`);
   if (!existsSync(folder)) build(release, folder);
   return { folder, program: join(folder, "dist/src/cli", main), client: join(folder, "dist/src/client/index.js") };
+}
+
+/**
+ * Returns a commit as its own lockfile and its own build script make it. The first call takes about a minute, and needs
+ * the package registry.
+ */
+export function installedCommit(commit: string): ReleasedVersion {
+  const folder = join(root, "dist", `installed-${commit}`);
+  if (!existsSync(folder)) {
+    const unfinished = `${folder}-${process.pid}`;
+    mkdirSync(unfinished, { recursive: true });
+    extract({ commit, paths: "." }, unfinished);
+    run("npm", ["ci", "--ignore-scripts"], unfinished);
+    run(process.execPath, ["scripts/build.mjs"], unfinished);
+    renameSync(unfinished, folder);
+  }
+  const { bin } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+  return { folder, program: join(folder, bin.quire), client: join(folder, "dist/src/client/index.js") };
 }
 
 /** Builds in a temporary folder and renames it at the end, because an interrupted build must not be used. */

@@ -21,7 +21,6 @@ export interface TestLogOptions {
   readonly journal?: SegmentedLogOptions["journal"];
   readonly endNote?: SegmentedLogOptions["endNote"];
   readonly small?: SegmentedLogOptions["small"];
-  readonly raiseDataFormat?: () => Promise<void>;
 }
 
 export interface TestLog {
@@ -45,7 +44,6 @@ export async function openTestLog({
   journal,
   endNote,
   small,
-  raiseDataFormat = async () => undefined,
 }: TestLogOptions): Promise<TestLog> {
   const synced: LogPosition[] = [];
   const failures: Error[] = [];
@@ -78,7 +76,6 @@ export async function openTestLog({
     isNew,
     bootId,
     small,
-    raiseDataFormat,
     ...(journal && { journal }),
     ...(endNote && { endNote }),
   });

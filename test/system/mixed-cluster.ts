@@ -3,32 +3,27 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Quire } from "../../src/client/index.ts";
 import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.ts";
-import { InProcessBroker, type LogLine } from "../support/in-process-broker.ts";
 
 export const NODE_IDS = [1, 2, 3] as const;
 
-interface MixedClusterOptions {
-  readonly releaseHasHttp?: boolean;
-  /** Further flags of a broker, which both versions must know. */
-  readonly flagsOf?: (nodeId: number, folder: string) => readonly string[];
-}
+/** Returns further flags of a broker, which both versions must know. */
+type FlagsOf = (nodeId: number, folder: string) => readonly string[];
 
-/**
- * Three brokers on loopback, each of which runs the released version in a process of its own, or this version in the
- * test's process.
- */
+/** Three broker processes on loopback, each of which runs the released version or this one. */
 export class MixedCluster implements AsyncDisposable {
   readonly folder = mkdtempSync(join(tmpdir(), "quire-test-"));
   readonly #ports: readonly number[];
   /** The main file of the released version. */
   readonly #releasedProgram: string;
-  readonly #options: MixedClusterOptions;
-  readonly #running = new Map<number, BrokerProcess | InProcessBroker>();
+  readonly #flagsOf: FlagsOf;
+  readonly #running = new Map<number, BrokerProcess>();
+  /** All that the brokers have printed. */
+  output = "";
 
-  constructor(ports: readonly number[], releasedProgram: string, options: MixedClusterOptions = {}) {
+  constructor(ports: readonly number[], releasedProgram: string, flagsOf: FlagsOf = () => []) {
     this.#ports = ports;
     this.#releasedProgram = releasedProgram;
-    this.#options = options;
+    this.#flagsOf = flagsOf;
   }
 
   get addresses(): string[] {
@@ -39,28 +34,26 @@ export class MixedCluster implements AsyncDisposable {
   async run(nodeId: number, version: "released" | "this"): Promise<void> {
     await this.stop(nodeId);
     const peers = NODE_IDS.map((id) => `${id}@${this.#peerAddress(id)}`).join(",");
-    const options = {
+    const broker = new BrokerProcess({
       nodeId,
       address: this.#address(nodeId),
       flags: [
-        ...["--node-id", String(nodeId), "--data-folder", join(this.folder, `broker-${nodeId}`), "--peers", peers],
-        ...["--listen", this.#address(nodeId), "--peer-listen", this.#peerAddress(nodeId), "--log-format", "json"],
-        ...(version === "this" || this.#options.releaseHasHttp ? ["--http-listen", "off"] : []),
-        ...(this.#options.flagsOf?.(nodeId, this.folder) ?? []),
+        ...["--node-id", String(nodeId), "--data-folder", this.dataFolderOf(nodeId), "--peers", peers],
+        ...["--listen", this.#address(nodeId), "--peer-listen", this.#peerAddress(nodeId)],
+        ...["--log-format", "json", "--http-listen", "off"],
+        ...this.#flagsOf(nodeId, this.folder),
       ],
-    };
-    const logFile = join(this.folder, `broker-${nodeId}.log`);
-    const broker =
-      version === "this"
-        ? new InProcessBroker(options)
-        : new BrokerProcess({ ...options, logFile, program: this.#releasedProgram });
+      brokersOnMachine: NODE_IDS.length,
+      logFile: join(this.folder, `broker-${nodeId}.log`),
+      onLine: (line) => (this.output += `${line}\n`),
+      ...(version === "released" && { program: this.#releasedProgram }),
+    });
     this.#running.set(nodeId, broker);
     await broker.start();
   }
 
-  /** Returns the logs of the brokers that run this version, since their last starts. */
-  get log(): LogLine[] {
-    return [...this.#running.values()].flatMap((broker) => (broker instanceof InProcessBroker ? broker.log : []));
+  dataFolderOf(nodeId: number): string {
+    return join(this.folder, `broker-${nodeId}`);
   }
 
   async stop(nodeId: number): Promise<void> {

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { connect } from "quiremq";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
-import { type ReleasedVersion, releasedVersion } from "../support/released-version.ts";
+import { LAST_RELEASE, type ReleasedVersion, releasedVersion } from "../support/released-version.ts";
 import { type Message, Stubs } from "../support/stubs.ts";
 import { isWhole, MixedCluster, NODE_IDS } from "./mixed-cluster.ts";
 import { until } from "./test-cluster.ts";
 
-const found = releasedVersion();
+const found = releasedVersion(LAST_RELEASE);
 const released = found as ReleasedVersion;
 const skip = typeof found === "string" && found;
 const PARTITIONS = [0, 1, 2] as const;
@@ -67,9 +67,4 @@ test("every broker of a mixed cluster answers every request, also through broker
   };
   await settled("the mixed cluster is whole");
   await askAll("mixed");
-  await cluster.run(1, "this");
-  await settled("the upgraded cluster is whole");
-  await askAll("upgraded");
-  await quire.raiseFeatureLevel();
-  await askAll("raised");
 });

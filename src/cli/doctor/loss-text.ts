@@ -1,6 +1,5 @@
 /** The report of `quire doctor recover` for people. */
 
-import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
 import { isInternalTopic, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.ts";
 import { brokersText, listed } from "../../tools/doctor/finding.ts";
 import type { LossReport, PartitionReport } from "../../tools/doctor/recovery/loss-report.ts";
@@ -87,12 +86,7 @@ function storeNotes({ fromStore, metadata, partitions }: LossReport): string[] {
   return [`Store: objects with lost records stay until their topic is deleted.${stored}${continued}${forgotten}`];
 }
 
-function metadataNotes({
-  metadata: { loss, lastEntryMs },
-  featureLevel,
-  partitions,
-  forgottenGroups,
-}: LossReport): string[] {
+function metadataNotes({ metadata: { loss, lastEntryMs }, partitions, forgottenGroups }: LossReport): string[] {
   if (loss === "none") return ["Metadata: nothing is lost."];
   const what = "topics, groups, schedules, users, tokens and rules";
   const changes =
@@ -100,13 +94,9 @@ function metadataNotes({
       ? `all ${what} are lost.`
       : `changes to ${what}${lastEntryMs === undefined ? "" : ` after ${timeText(lastEntryMs)}`} may be lost.`;
   const adopted = partitions.filter(({ action }) => action === "adopted").map(({ topic }) => topic);
-  const level =
-    `The cluster continues at feature level ${featureLevel}. ` +
-    "If its level was higher, run quire cluster upgrade when all brokers run again.";
   return [
     [
       `Metadata: ${changes} Repeat such changes, above all deletions of users, tokens and rules.`,
-      ...(featureLevel < NEWEST_FEATURE_LEVEL ? [level] : []),
       ...(adopted.length === 0
         ? []
         : [`Partitions whose topics are unknown keep their records, each as a topic of its own: ${listed(adopted)}.`]),

@@ -34,7 +34,7 @@ export interface StoredPassword extends Partial<PasswordVerifiers> {
    * SCRAM mechanisms separately, and the broker cannot compare them. A password is checked against both.
    */
   readonly isSeparate?: true;
-  /** The verifier of another broker's password, until its first use. SCRAM cannot check it. From feature level 9 on. */
+  /** The verifier of another broker's password, until its first use. SCRAM cannot check it. */
   readonly imported?: string;
 }
 
@@ -42,7 +42,7 @@ export interface StoredToken {
   readonly id: string;
   /** The SHA-256 hash of the token, in Base64. Empty for an access key, which therefore matches no bearer token. */
   readonly hash: string;
-  /** Present for an access key, from feature level 9 on. Checking a signature needs the secret itself. */
+  /** Present for an access key. Checking a signature needs the secret itself. */
   readonly secret?: string;
   readonly description: string;
   readonly createdMs: number;
@@ -62,7 +62,7 @@ export interface StoredUser {
   /** Passwords with a lower id are revoked, which ends their streams. A rotation revokes no password. */
   readonly passwordIdMin: number;
   readonly tokens: readonly StoredToken[];
-  /** Texts that a protocol keeps for its tools, by key. They allow nothing. From feature level 10 on. */
+  /** Texts that a protocol keeps for its tools, by key. They allow nothing. */
   readonly notes?: Readonly<Record<string, string>>;
 }
 
@@ -90,15 +90,15 @@ export interface SetUser {
   /** Absent: no change. Null: the user has no password. */
   readonly password?: PasswordVerifiers | null;
   /**
-   * In place of `password`, from feature level 7 on: sets single verifiers, or removes them with null. Kafka's clients
+   * In place of `password`: sets single verifiers, or removes them with null. Kafka's clients
    * never send the password itself. A verifier that is not named stays, unless a new one replaces a password that was
    * set as a whole.
    */
   readonly verifiers?: { readonly [Hash in keyof PasswordVerifiers]?: string | null };
-  /** In place of `password`, from feature level 9 on: see `StoredPassword.imported`. */
+  /** In place of `password`: see `StoredPassword.imported`. */
   readonly imported?: string;
   /**
-   * From feature level 9 on: `password` has the verifiers of the imported password with this id. It revokes nothing,
+   * `password` has the verifiers of the imported password with this id. It revokes nothing,
    * and is ignored if that one is gone.
    */
   readonly replacesImported?: number;
@@ -106,7 +106,7 @@ export interface SetUser {
   readonly keepOldPasswordMs?: number;
   /** Absent: no change. */
   readonly roles?: readonly string[];
-  /** From feature level 10 on: sets these notes, or removes them with null. The others stay. */
+  /** Sets these notes, or removes them with null. The others stay. */
   readonly notes?: Readonly<Record<string, string | null>>;
   readonly must?: "be-new" | "exist";
   /** The command is refused with CONFLICT unless the user exists and has this `passwordIdMin`. */
@@ -137,7 +137,7 @@ export interface ChangeRules {
   readonly add: readonly AccessRule[];
   readonly remove: readonly AccessRule[];
   /**
-   * From feature level 10 on: the command is refused with CONFLICT unless this user still has this `userDigest`. It
+   * The command is refused with CONFLICT unless this user still has this `userDigest`. It
    * also changes the notes, like `SetUser`.
    */
   readonly of?: { readonly user: string; readonly digest: string } & Pick<SetUser, "notes">;
@@ -146,11 +146,11 @@ export interface ChangeRules {
 export interface SetQuota {
   readonly kind: "set-quota";
   readonly quota: Quota;
-  /** From feature level 9 on: if the quota exists, only these limits change. */
+  /** If the quota exists, only these limits change. */
   readonly ifPresent?: Partial<Omit<Quota, "user" | "clientId">>;
 }
 
-/** From feature level 5 on. The only secret in any command is that of an access key. */
+/** The only secret in any command is that of an access key. */
 export type AccessCommand = SetUser | DeleteUser | CreateToken | DeleteToken | ChangeRules | SetQuota;
 
 /** A user without its verifiers, hashes and secrets. */

@@ -28,7 +28,7 @@ export interface BalanceAdmin {
   /** Returns the notes as this broker knows them. */
   balanceNotes(): BalanceNotes;
   /**
-   * Only the controller accepts this request, like those of `ClusterAdmin`. Requires `features.operations`. Idempotent.
+   * Only the controller accepts this request, like those of `ClusterAdmin`. Idempotent.
    */
   changeBalanceNotes(change: BalanceChange): Promise<void>;
 }

@@ -1,5 +1,4 @@
 import { toQuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { Configuration } from "../replica/replica-ports.ts";
 import type { ControllerOptions } from "./controller/controller.ts";
@@ -46,7 +45,7 @@ export class BrokerChanges {
 
   async #run(): Promise<"done" | "again"> {
     const { view, logger } = this.#options;
-    if (view.controller !== view.self || !supports(view, features.operations)) return "done";
+    if (view.controller !== view.self) return "done";
     try {
       await this.#chooseVoters();
       for (const { nodeId, state } of view.brokers()) if (state === "leaving") await this.#removeIfUnused(nodeId);

@@ -29,11 +29,6 @@ const SILENT_PERIODS_MAX = 3;
  * accurate: the delay of a message makes a clock appear slow.
  */
 const READINGS_KEPT = 3;
-/**
- * A peer that has been connected for this time without announcing its clock is assumed to run a release that does not
- * announce clocks. Such peers are not counted when a majority is computed.
- */
-const MUTE_MS = PERIOD_MS;
 const SAVE_MS = 60_000;
 
 const JUMPED =
@@ -60,8 +55,6 @@ export class ClusterClock implements ClusterTime {
   #ownMachine: string | undefined;
   /** The last readings of each peer's clock, newest first. */
   readonly #readings = new Map<NodeId, { readonly offsetsMs: readonly number[]; silentPeriods: number }>();
-  /** The monotonic time since which each peer has been connected without announcing its clock. */
-  readonly #muteSinceMs = new Map<NodeId, number>();
   readonly #timers: Timer[] = [];
   /**
    * Whether `#report` has logged that the system clock differs from cluster time, and has not logged yet that they
@@ -167,9 +160,7 @@ export class ClusterClock implements ClusterTime {
     const monotonicMs = clock.monotonicMs();
     const ownOffsetMs = clock.wallMs() - monotonicMs;
     this.#forgetAllBut(new Set(peers.peers));
-    const announcing = [...peers.peers].filter(
-      (peer) => this.#machines.has(peer) && !this.#isMute(peer, peers.isUp(peer), monotonicMs),
-    );
+    const announcing = [...peers.peers].filter((peer) => this.#machines.has(peer));
     const peerOffsetsMs = this.#offsetsOfOtherMachines();
     this.#state = timeAfter(this.#state, {
       monotonicMs,
@@ -198,18 +189,7 @@ export class ClusterClock implements ClusterTime {
 
   /** The clock of a removed broker must not count towards a majority of the remaining brokers. */
   #forgetAllBut(peers: ReadonlySet<NodeId>): void {
-    for (const byPeer of [this.#readings, this.#muteSinceMs])
-      for (const peer of byPeer.keys()) if (!peers.has(peer)) byPeer.delete(peer);
-  }
-
-  #isMute(peer: NodeId, isUp: boolean, nowMs: number): boolean {
-    if (!isUp || this.#readings.has(peer)) {
-      this.#muteSinceMs.delete(peer);
-      return false;
-    }
-    const sinceMs = this.#muteSinceMs.get(peer) ?? nowMs;
-    this.#muteSinceMs.set(peer, sinceMs);
-    return nowMs - sinceMs >= MUTE_MS;
+    for (const peer of this.#readings.keys()) if (!peers.has(peer)) this.#readings.delete(peer);
   }
 
   /** Logs once when this broker's system clock begins to differ from cluster time, and once when they agree again. */

@@ -75,7 +75,7 @@ export interface OwnReplica {
   readonly leading: Leading | undefined;
   /** `complete` if the broker knows of no problem, otherwise `failed` or `doubt`. */
   readonly condition: ReplicaCondition;
-  /** Absent in a report on all replica sets, which must stay small, and from older releases. */
+  /** Absent in a report on all replica sets, which must stay small. */
   readonly quorums?: OwnQuorums;
 }
 

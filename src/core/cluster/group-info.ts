@@ -50,11 +50,11 @@ export interface GroupInfo {
   /** The group's present or last coordinator. */
   readonly coordinator: NodeId;
   readonly strategy: AssignmentStrategy;
-  /** The filter that all members apply, in normal form. From feature level 9 on. */
+  /** The filter that all members apply, in normal form. */
   readonly filter?: Filter;
   /**
    * The protocol that coordinates the members and owners, in place of the `GroupCoordinator`. It stays while the group
-   * is empty, until members of another kind enter. From `features.protocolGroups` on.
+   * is empty, until members of another kind enter.
    */
   readonly protocol?: string;
   readonly members: ReadonlyMap<string, GroupMemberInfo>;
@@ -92,7 +92,7 @@ export interface GroupChange {
    * contains the time at which the controller appended the command.
    */
   readonly nowMs: number;
-  /** The new filter of a group without members; null removes it. Absent if it stays. From feature level 9 on. */
+  /** The new filter of a group without members; null removes it. Absent if it stays. */
   readonly filter?: Filter | null;
   /** The protocol that makes the change. Its caller checks the feature level. */
   readonly protocol?: string;

@@ -129,7 +129,7 @@ export class LeadershipDrain {
 
   /**
    * Brokers may share their storage, and an idle one does not know that its disk is sick too. Each broker therefore
-   * probes its disk when another one becomes sick, and reports its health again. Releases before 0.5.0 do not.
+   * probes its disk when another one becomes sick, and reports its health again.
    */
   #mayTake(broker: NodeId): boolean {
     const { view, disk } = this.#options;

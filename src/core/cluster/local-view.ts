@@ -34,8 +34,6 @@ export interface LocalViewOptions {
   readonly lane?: Pick<Lane, "each">;
   /** The setting `clients.failFast`. */
   readonly failsFast?: boolean;
-  /** The feature level that this broker announces. Default: the newest. */
-  readonly ownLevel?: number;
 }
 
 /** The number of replica sets that are examined together with a snapshot or a changed link. The others follow. */
@@ -60,7 +58,6 @@ export class LocalView implements ClusterView, GroupsView {
   readonly #clock: Clock;
   readonly #lane: Pick<Lane, "each"> | undefined;
   readonly #failsFast: boolean;
-  readonly #ownLevel: number;
   readonly #leaders = new LeaderTable();
   readonly #links: LinkTable;
   readonly #disks = new DiskHealths();
@@ -85,8 +82,7 @@ export class LocalView implements ClusterView, GroupsView {
     get: (name) => this.group(name),
   });
 
-  constructor({ self, incarnation, machine, clock, lane, failsFast = false, ownLevel }: LocalViewOptions) {
-    this.#ownLevel = ownLevel ?? NEWEST_FEATURE_LEVEL;
+  constructor({ self, incarnation, machine, clock, lane, failsFast = false }: LocalViewOptions) {
     this.#failsFast = failsFast;
     this.#lane = lane;
     this.self = self;
@@ -176,7 +172,7 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   featureLevelOf(nodeId: NodeId): number | undefined {
-    return nodeId === this.self ? this.#ownLevel : this.#links.get(nodeId)?.featureLevel;
+    return nodeId === this.self ? NEWEST_FEATURE_LEVEL : this.#links.get(nodeId)?.featureLevel;
   }
 
   isAlive(nodeId: NodeId): boolean {

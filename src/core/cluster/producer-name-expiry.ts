@@ -1,5 +1,4 @@
 import { toQuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import type { Clock, ClusterTime, Logger, Moment, Timer } from "../../base/ports.ts";
 import type { Replica } from "../replica/replica-ports.ts";
 import type { ProducerNamesAdmin } from "./controller/producers-admin.ts";
@@ -7,7 +6,7 @@ import type { MetadataSections } from "./metadata/metadata-sections.ts";
 import type { ProducerUses } from "./producer-uses.ts";
 
 export interface ProducerNameExpiryOptions {
-  readonly sections: () => Pick<MetadataSections, "featureLevel" | "producers">;
+  readonly sections: () => Pick<MetadataSections, "producers">;
   readonly uses: ProducerUses;
   /** Records uses through the controller, which may be another broker. */
   readonly report: (producerIds: readonly number[]) => Promise<void>;
@@ -38,7 +37,7 @@ class Checks {
 }
 
 /**
- * Forgets the names of producers that have been unused for `expireMs`, from feature level 4 on. A name is used when it
+ * Forgets the names of producers that have been unused for `expireMs`. A name is used when it
  * is initialized, and when its id is noted in `ProducerUses`. A batch of a fenced instance counts too, so that the
  * instance stays fenced while it tries to write.
  *
@@ -74,7 +73,7 @@ export class ProducerNameExpiry {
     const { sections, time, logger } = this.#options;
     const now = time.now();
     const isTimeKnown = now.earliestMs > 0;
-    if (this.#busy || !isTimeKnown || !supports(sections().featureLevel.level, features.transactions)) return;
+    if (this.#busy || !isTimeKnown) return;
     this.#busy = true;
     try {
       await this.#reportUses(now);
@@ -102,7 +101,7 @@ export class ProducerNameExpiry {
     }
   }
 
-  /** Dates the names from before feature level 4, and forgets the unused ones, if this broker is the controller. */
+  /** Dates the names without a recorded use, and forgets the unused ones, if this broker is the controller. */
   async #expire({ earliestMs }: Moment): Promise<void> {
     const { sections, metadata, admin, expireMs } = this.#options;
     const replica = metadata();

@@ -19,16 +19,16 @@ export interface QueueGroupInfo {
   readonly name: string;
   /** The group begins at the end of the partitions below this number, and at the start of the others. */
   readonly latestPartitions: number;
-  /** By partition. The group skips the records before these offsets. From feature level 9 on. */
+  /** By partition. The group skips the records before these offsets. */
   readonly startOffsets?: readonly number[];
-  /** Whether it was created as a share group of Kafka. From feature level 9 on. */
+  /** Whether it was created as a share group of Kafka. */
   readonly isShare?: true;
   readonly settings: QueueSettings;
-  /** The number of changes of the filter. Absent means 0. From feature level 9 on. */
+  /** The number of changes of the filter. Absent means 0. */
   readonly filterVersion?: number;
-  /** Present if the group serves an AMQP queue, whose rules then apply. From feature level 9 on. */
+  /** Present if the group serves an AMQP queue, whose rules then apply. */
   readonly amqp?: ServedQueue;
-  /** Absent if no rule restricts the dead letters. From feature level 10 on. */
+  /** Absent if no rule restricts the dead letters. */
   readonly deadLetterRoute?: DeadLetterRoute | undefined;
 }
 
@@ -51,7 +51,7 @@ export interface ScheduleSpec extends Recurrence {
   readonly record: ScheduledRecord;
   readonly priority: number;
   readonly tenant: string;
-  /** Absent for the default, like `missed`. From feature level 9 on. */
+  /** Absent for the default, like `missed`. */
   readonly overlap?: Exclude<ScheduleOverlap, "allow"> | undefined;
   readonly missed?: Exclude<MissedOccurrences, "recent"> | undefined;
 }
@@ -60,13 +60,12 @@ export interface ScheduleInfo extends ScheduleSpec {
   readonly id: number;
   /** The partition whose leader appends the occurrences. */
   readonly partition: number;
-  /** The divisor that has chosen `partition`. Absent if the topic has no growths. From feature level 10 on. */
+  /** The divisor that has chosen `partition`. Absent if the topic has no growths. */
   readonly routedBy?: number;
-  /** The partitions from which the schedule has followed its key, oldest first. From feature level 10 on. */
+  /** The partitions from which the schedule has followed its key, oldest first. */
   readonly formerPartitions?: readonly number[];
   /** The time at which the recurrence was set. Occurrences lie after it. */
   readonly sinceMs: number;
-  /** From feature level 10 on. */
   readonly authors?: Authors;
 }
 
@@ -100,7 +99,7 @@ export interface ConfigureQueue {
   readonly create: "earliest" | "latest" | undefined;
   /** Settings that are left out keep their values. */
   readonly settings: Partial<QueueSettings>;
-  /** Replaces defaults if the command creates the group. From feature level 9 on. */
+  /** Replaces defaults if the command creates the group. */
   readonly defaults?: Partial<
     Pick<
       QueueSettings,
@@ -111,7 +110,7 @@ export interface ConfigureQueue {
   readonly startOffsets?: readonly number[];
   /** Replaces an existing group by a new one with the same settings. */
   readonly restarts?: boolean;
-  /** For a group that the command creates. From feature level 9 on. */
+  /** For a group that the command creates. */
   readonly isShare?: true;
   /**
    * Present if the command declares the route of the dead letters. A restore or the controller sets it, from feature
@@ -121,7 +120,7 @@ export interface ConfigureQueue {
 }
 
 /**
- * From feature level 9 on. Its result has the id 0. An empty change is not written, and only returns the controller's
+ * Its result has the id 0. An empty change is not written, and only returns the controller's
  * version.
  */
 export interface ConfigureShareGroup {
@@ -146,7 +145,7 @@ export interface SetSchedule {
    * raise.
    */
   readonly nowMs: number;
-  /** A restore or the controller sets them, from feature level 10 on. */
+  /** A restore or the controller sets them. */
   readonly authors?: Authors;
 }
 

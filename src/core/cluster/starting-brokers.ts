@@ -1,4 +1,3 @@
-import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { Clock } from "../../base/ports.ts";
 import { allTopics } from "./all-topics.ts";
@@ -29,8 +28,6 @@ export class StartingBrokers {
    */
   async isStarting(broker: NodeId): Promise<boolean> {
     const { view, clock, countOpen } = this.#options;
-    // Release 0.1.0 cannot answer.
-    if (view.featureLevelOf(broker) === OLDEST_FEATURE_LEVEL) return false;
     const atMs = clock.monotonicMs();
     const known = this.#answers.get(broker);
     const last = known !== undefined && atMs - known.atMs <= (view.aliveForMs(broker) ?? -1) ? known : undefined;

@@ -1,13 +1,12 @@
 /** Decides which brokers may take a leadership from a broker that is drained, or has a sick disk or a broken link. */
 
 import { isWritable } from "../../base/cluster/disk-health.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { Configuration, QuorumSet } from "../replica/replica-ports.ts";
 import { isFit } from "./is-avoided.ts";
 import type { ClusterView } from "./view.ts";
 
-type View = Pick<ClusterView, "self" | "broker" | "isAlive" | "diskHealthOf" | "linkHealthOf" | "featureLevelOf">;
+type View = Pick<ClusterView, "self" | "broker" | "isAlive" | "diskHealthOf" | "linkHealthOf">;
 
 const votersOf = (configuration: Configuration): NodeId[] =>
   (configuration.incoming ?? configuration).voters.map(({ nodeId }) => nodeId);
@@ -26,14 +25,9 @@ export function takesFromDrained(view: View, { from, to }: { readonly from: Node
 export const takersFromDrained = (view: View, configuration: Configuration): NodeId[] =>
   votersOf(configuration).filter((to) => takesFromDrained(view, { from: view.self, to }));
 
-/**
- * Returns the voters that every broker reaches, including drained ones. Releases before 0.5.0 do not announce their
- * links.
- */
+/** Returns the voters that every broker reaches, including drained ones. */
 export const takersFromPartlyLinked = (view: View, configuration: Configuration): NodeId[] =>
-  votersOf(configuration).filter(
-    (to) => isFit(view, to) && supports(view.featureLevelOf(to) ?? 0, features.diskHealth),
-  );
+  votersOf(configuration).filter((to) => isFit(view, to));
 
 /**
  * Returns the voters with healthy disks, including drained ones. Returns none if too few voters can write to elect a
@@ -52,7 +46,5 @@ export function takersFromSick(
     voters.filter(({ nodeId }) => canWrite(nodeId)).length >= Math.max(w, r);
   if (!hasQuorum(configuration) || !hasQuorum(configuration.incoming ?? configuration)) return [];
   const isHealthy = (nodeId: NodeId): boolean => view.isAlive(nodeId) && view.diskHealthOf(nodeId) === "healthy";
-  const keepsIt = (nodeId: NodeId): boolean =>
-    view.broker(nodeId)?.state === undefined || supports(view.featureLevelOf(nodeId) ?? 0, features.diskHealth);
-  return votersOf(configuration).filter((nodeId) => isHealthy(nodeId) && keepsIt(nodeId));
+  return votersOf(configuration).filter(isHealthy);
 }

@@ -281,7 +281,7 @@ export interface ClusterAdmin {
    */
   updateTopic(name: string, change: TopicChange): Promise<TopicInfo>;
   /**
-   * With `topicId`, from feature level 7 on, another topic of that name counts as missing.
+   * With `topicId`, another topic of that name counts as missing.
    *
    * @throws QuireError INVALID_NAME, TOPIC_NOT_FOUND
    */
@@ -310,7 +310,7 @@ export interface ClusterAdmin {
   /**
    * Starts a new instance of a named producer. Returns the producer's id and new epochs, which fence the former
    * instance.
-   * @param owner the user who asks, only from feature level 9 on
+   * @param owner the user who asks
    * @throws QuireError INVALID_NAME, QUOTA_EXCEEDED
    */
   initProducer(name: string, owner?: string): Promise<ProducerInfo>;
@@ -350,10 +350,10 @@ export interface TopicRequest {
   readonly validateOnly?: boolean;
 }
 export interface TopicChange {
-  /** From feature level 9 on: the change is refused with CONFLICT unless the topic has this version. */
+  /** The change is refused with CONFLICT unless the topic has this version. */
   readonly ifVersion?: number;
   readonly partitions?: number;
-  /** Whether the added partitions are a growth, whose fences follow after the change. From feature level 10 on. */
+  /** Whether the added partitions are a growth, whose fences follow after the change. */
   readonly keepOrder?: boolean;
   /** With `keepOrder`, for a copy: the fence of each present partition. No fence is written into the logs. */
   readonly fences?: readonly number[];

@@ -137,8 +137,7 @@ export function onTailReply<P>(state: State<P>, from: Member, reply: TailReply):
     doubt.answers.set(from.replicaId, reply);
     doubt.floor = ownFloor(state, doubt);
   }
-  // Checks both `leads` and the known leader: `leads` is always true in replies from release 0.1.0, and the known
-  // leader may have restarted.
+  // The known leader may have restarted, so its reply must say that it leads.
   if (
     reply.leads &&
     from.replicaId === state.leader?.replicaId &&

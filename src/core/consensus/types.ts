@@ -249,7 +249,7 @@ export type Message<P = unknown> =
       /** `whole` unless the sender is in doubt itself. */
       readonly log: "whole" | Doubt["kind"];
       /**
-       * The sender is the leader of `term`. Always true in replies from release 0.1.0, which does not send this field.
+       * The sender is the leader of `term`.
        */
       readonly leads: boolean;
     };

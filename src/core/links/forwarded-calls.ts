@@ -1,6 +1,5 @@
 import type { CallContext } from "../../base/call-context.ts";
 import { QuireError, toQuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { NoAnswerError } from "../../base/no-answer-error.ts";
 import type { Metrics } from "../../base/ports.ts";
 import { wasNeverSent } from "../../wire/describe-failure.ts";
@@ -11,17 +10,13 @@ import { isGrpcLimit } from "../../wire/status.ts";
 import type { BrokerInfo, ClusterView } from "../cluster/view.ts";
 import type { PeerClient } from "./peer-client.ts";
 
-/**
- * Forwards requests of the public API to other brokers. A broker that supports feature level 2 accepts forwarded
- * requests at its peer address, where only brokers connect. An older broker accepts them only at its public address,
- * which clients also use.
- */
+/** Forwards requests of the public API to the peer addresses of other brokers. */
 export class ForwardedCalls {
   readonly #client: PeerClient;
-  readonly #view: Pick<ClusterView, "featureLevelOf">;
+  readonly #view: Pick<ClusterView, "isAlive">;
   readonly #metrics: Metrics;
 
-  constructor(client: PeerClient, view: Pick<ClusterView, "featureLevelOf">, metrics: Metrics) {
+  constructor(client: PeerClient, view: Pick<ClusterView, "isAlive">, metrics: Metrics) {
     this.#client = client;
     this.#view = view;
     this.#metrics = metrics;
@@ -39,11 +34,8 @@ export class ForwardedCalls {
     request: Init<Request>,
   ): Promise<Response> {
     this.#metrics.counter("quire_requests_forwarded_total", { method: method.path }).add();
-    const featureLevel = this.#view.featureLevelOf(to.nodeId);
-    // Without the feature level, this broker cannot know which address accepts forwarded requests.
-    if (featureLevel === undefined)
+    if (!this.#view.isAlive(to.nodeId))
       throw new NoAnswerError(new QuireError("BROKER_UNREACHABLE", `broker ${to.nodeId} is not connected`), false);
-    const address = supports(featureLevel, features.peerForwarding) ? to.peerAddress : to.address;
     const options = {
       nodeId: to.nodeId,
       timeoutMs: context.remainingMs(),
@@ -51,7 +43,7 @@ export class ForwardedCalls {
       metadata: forwardingHeaders(context.caller),
     };
     try {
-      return await this.#client.call(address, method, request, options);
+      return await this.#client.call(to.peerAddress, method, request, options);
     } catch (thrown) {
       const error = toQuireError(thrown);
       throw isUnanswered(error) ? new NoAnswerError(error, !wasNeverSent(error)) : error;

@@ -16,7 +16,7 @@ type Note<Request, Answer> =
 
 /**
  * Small requests and their answers, as JSON on the control streams of the links. They share the messages of the
- * replicas, and cost a fraction of a unary call. A request or its answer may be lost. Requires feature level 4.
+ * replicas, and cost a fraction of a unary call. A request or its answer may be lost.
  */
 export class LinkCalls<Request, Answer> {
   readonly #options: LinkCallsOptions<Request, Answer>;

@@ -1,6 +1,6 @@
 import type * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
+import { FEATURE_LEVEL_MIN } from "../../base/feature-level.ts";
 import { limits, MIB } from "../../base/limits.ts";
 import type { Clock, Timer } from "../../base/ports.ts";
 import { isLarge } from "../../base/topics/size-limits.ts";
@@ -9,6 +9,7 @@ import { joiningWriter, partsWriter, type WriteParts } from "../../wire/channel/
 import { EXPECTED_NODE, ON_TLS_HANDSHAKE, peerChannelOptions } from "../../wire/channel-options.ts";
 import { fromGrpcError } from "../../wire/status.ts";
 import type { Channel, Dial } from "../../wire/transport.ts";
+import { tooOldToLink } from "../cluster/formation/older-broker.ts";
 import type { ReplicaEnvelope } from "../replica/replica-ports.ts";
 import { frameOf } from "./envelope-codec.ts";
 import {
@@ -125,10 +126,7 @@ export class OutgoingStream {
   push(envelope: ReplicaEnvelope): boolean {
     const { message } = envelope;
     const first = message.kind === "append" ? message.entries[0] : undefined;
-    const isCut =
-      first !== undefined &&
-      isLarge(frameOf(first.payload).body.length) &&
-      supports(this.#peer?.featureLevel ?? 0, features.largeRecords);
+    const isCut = first !== undefined && isLarge(frameOf(first.payload).body.length);
     return isCut
       ? this.#pieces.push(partsOf(envelope)[0] as EnvelopePart, this.sendQueue.pushedBytes)
       : this.sendQueue.push(envelope);
@@ -316,6 +314,8 @@ export function checkHello(hello: Hello, nodeId: number, clusterId: string): voi
       },
     );
   }
+  if (hello.featureLevel < FEATURE_LEVEL_MIN)
+    throw new QuireError("UNSUPPORTED", tooOldToLink(hello.nodeId, hello.featureLevel));
   if (hello.nodeId !== nodeId) {
     throw new QuireError(
       "CLUSTER_MISMATCH",

@@ -1,7 +1,6 @@
 import type * as grpc from "@grpc/grpc-js";
 import type { OpenBytePipe, PipeRpc } from "../../base/byte-pipe.ts";
 import { QuireError, toQuireError } from "../../base/errors.ts";
-import { type Feature, features } from "../../base/feature-level.ts";
 import type { ReplicaSetId } from "../../base/ids.ts";
 import { isForwarded } from "../../wire/forwarding.ts";
 import type { Handlers } from "../../wire/method.ts";
@@ -60,8 +59,6 @@ export interface PeerHandlersOptions {
   readonly controllerPeerAddress: () => string | undefined;
   /** Whether a broker belongs to this cluster. */
   readonly isMember: (nodeId: number) => boolean;
-  /** Throws unless the feature level of the cluster has the feature. */
-  readonly requireFeature?: (feature: Feature) => void;
   readonly completeness: () => { report(ids: readonly ReplicaSetId[]): Promise<CompletenessReport> } | undefined;
   readonly moves: () => Pick<MoveReporter, "report"> | undefined;
   readonly statistics: () => OwnStatistics | undefined;
@@ -149,11 +146,8 @@ async function register(
   const wasForwarded = isForwarded(headers);
   const certified = certifiedNodeIds(connectionOf(headers));
   // A member that forwards a registration has checked the certificate of the broker that registers.
-  if (!(wasForwarded && certified.some((id) => options.isMember(id)))) {
+  if (!(wasForwarded && certified.some((id) => options.isMember(id))))
     checkClaim({ claimed: broker.nodeId, certified });
-    const isNewWithMachineCertificate = certified.slice(1).includes(broker.nodeId) && !options.isMember(broker.nodeId);
-    if (isNewWithMachineCertificate) options.requireFeature?.(features.machineCertificates);
-  }
   try {
     return await admin.registerBroker(broker, featureLevel);
   } catch (thrown) {

@@ -34,7 +34,7 @@ export interface PeerNetworkEvents extends PeerEvents {
   onLeaderships(from: NodeId, incarnation: string, leaderships: readonly Leadership[], full: boolean): void;
   /**
    * Called with the time of a peer's clock, in milliseconds since 1970. A peer sends the time when its control stream
-   * opens, then regularly. The first call can come before `onPeerUp`. Older releases do not send the time.
+   * opens, then regularly. The first call can come before `onPeerUp`.
    */
   onClock(from: NodeId, wallMs: number): void;
   /** Called when a peer reports the health of its disk, and with `healthy` when its control stream closes. */
@@ -275,7 +275,7 @@ export class PeerLink {
     this.#incomingMs = this.#receivedMs;
     if (diskRoom !== undefined) {
       this.#peerDiskRoom = diskRoom;
-      // The room changes a moment before the health, and releases before 0.5.0 report only the room.
+      // The room changes a moment before the health.
       const isJustFull = diskHealth === "healthy" && diskRoom !== "enough";
       this.#options.events.onDiskHealth?.(this.nodeId, isJustFull ? "full" : diskHealth);
     }

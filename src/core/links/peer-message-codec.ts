@@ -25,11 +25,11 @@ export interface Hello {
   readonly nodeId: number;
   readonly incarnation: string;
   readonly toNodeId: number;
-  /** The `host:port` at which other brokers reach the sender. Older releases leave it empty. */
+  /** The `host:port` at which other brokers reach the sender. */
   readonly peerAddress: string;
   /** The newest feature level that the sender supports. */
   readonly featureLevel: number;
-  /** See `rollback/greeting.ts`. Absent in answers, and from releases before 0.5.0. */
+  /** See `rollback/greeting.ts`. Absent in answers. */
   readonly greeting?: string;
 }
 
@@ -75,9 +75,9 @@ export interface IncomingMessage {
   readonly leaderships: LeadershipsMessage | undefined;
   /** Whether the sender's disk has room for records; undefined if unchanged. */
   readonly diskRoom: DiskRoom | undefined;
-  /** Undefined if unchanged, and from releases before 0.5.0. */
+  /** Undefined if unchanged. */
   readonly diskHealth: DiskHealth | undefined;
-  /** Absent if unchanged, and from releases before 0.5.0. */
+  /** Absent if unchanged. */
   readonly links?: LinkReport;
   /** The time of the sender's clock, in milliseconds since 1970. */
   readonly wallMs: number | undefined;

@@ -3,7 +3,6 @@ import type { DiskHealth } from "../../base/cluster/disk-health.ts";
 import type { DiskRoom } from "../../base/cluster/disk-room.ts";
 import type { LinkReport } from "../../base/cluster/link-health.ts";
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { type NodeId, nodeId } from "../../base/ids.ts";
 import { limits } from "../../base/limits.ts";
 import type { Clock, Logger, Random, Timer } from "../../base/ports.ts";
@@ -46,7 +45,7 @@ export interface Admission {
 export interface Greetings {
   greeting(): string;
   announcement(): string;
-  /** Returns why the link must wait, or undefined. The greeting of an older release is empty. */
+  /** Returns why the link must wait, or undefined. */
   examine(from: { readonly nodeId: NodeId; readonly incarnation: string }, greeting: string): QuireError | undefined;
   /** Called instead of `examine` for a broker of this cluster that gets no link, because it is unknown. */
   examineStranger(from: { readonly nodeId: NodeId; readonly incarnation: string }, greeting: string): void;
@@ -301,15 +300,14 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
    * A broker gets the id of the cluster only as a founder or through a committed registration, so the sender of this
    * Hello is a member, or was one.
    */
-  #provisionalLink({ nodeId: id, incarnation, peerAddress, featureLevel }: Hello): PeerLink | undefined {
+  #provisionalLink({ nodeId: id, incarnation, peerAddress }: Hello): PeerLink | undefined {
     const { self, admission, clock } = this.#options;
     const isValid =
       id >= 1 &&
       id <= limits.nodeIdMax &&
       id !== self.nodeId &&
       addressProblem(peerAddress, { portMin: 1 }) === undefined;
-    if (!isValid || !supports(featureLevel, features.operations) || this.#provisional.size >= limits.brokersPerCluster)
-      return undefined;
+    if (!isValid || this.#provisional.size >= limits.brokersPerCluster) return undefined;
     if (!admission.admitsUnknown(incarnation)) return undefined;
     const link = this.#link(nodeId(id), [peerAddress]);
     this.#links.set(link.nodeId, link);

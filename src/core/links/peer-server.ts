@@ -19,7 +19,7 @@ export class PeerServer {
   constructor(options: PeerHandlersOptions, createServer: CreateServer, clock: Clock) {
     this.#server = createServer(peerServerOptions);
     this.#clock = clock;
-    // gRPC would answer UNIMPLEMENTED, which callers take for an older release and do not retry.
+    // gRPC would answer UNIMPLEMENTED, which callers do not retry.
     this.#server.refuseUnknownMethods?.(
       new QuireError("NOT_READY", "the broker is starting; try again", { retryAfterMs: 200 }),
     );

@@ -23,7 +23,7 @@ export interface BrokerMessage extends EncodedListeners {
   readonly peerAddress: string;
   readonly rack: string;
   readonly machine?: string;
-  /** 0 if the broker runs an older release, which does not send this field. */
+  /** 0 if the broker supports only the first level. */
   readonly featureLevel: number;
 }
 export interface ProbeResponse {

@@ -13,7 +13,7 @@ interface ReportProducerUseOptions {
 const TIMEOUT_MS = 5_000;
 
 /**
- * Records the use of named producers through the controller, which may be this broker. Requires feature level 4.
+ * Records the use of named producers through the controller, which may be this broker.
  * @throws QuireError if the controller is unknown, refuses or does not answer. It is safe to repeat the report
  */
 export async function reportProducerUse(

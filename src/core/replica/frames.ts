@@ -10,8 +10,6 @@ import { decodeConfiguration, encodeConfiguration } from "./configuration-codec.
 import type { Payload, Proposal } from "./replica-ports.ts";
 
 export interface FrameOptions {
-  /** Returns the feature level of the cluster. From level 2 on, leaders create frames of version 2. */
-  readonly featureLevel: () => number;
   readonly time: ClusterTime;
 }
 
@@ -62,20 +60,19 @@ function checkOffset(frame: Frame, nextOffset: Offset): Frame {
 function newFrame(
   { index, term, kind, payload, configuration }: Entry<Payload>,
   baseOffset: Offset,
-  { featureLevel, time }: FrameOptions,
+  { time }: FrameOptions,
 ): Frame {
   const proposal = isProposal(payload) ? payload : undefined;
   const body = configuration === undefined ? (proposal?.body ?? EMPTY) : encodeConfiguration(configuration);
   const batch = proposal?.batch ?? plainHeader(body);
-  const version = featureLevel() >= 2 ? 2 : 1;
   return {
-    version,
+    version: 2,
     index,
     term,
     kind,
     baseOffset,
     offsetSpan: proposal?.offsetSpan ?? batch.recordCount,
-    acceptedTimeMs: version === 2 ? time.now().latestMs : 0,
+    acceptedTimeMs: time.now().latestMs,
     bodyFormat: proposal?.bodyFormat ?? bodyFormatOf(kind),
     isTransactional: proposal?.isTransactional === true,
     batch,

@@ -29,11 +29,9 @@ export type { LeaderState, Leadership } from "./leadership.ts";
 export interface Proposal {
   readonly kind: EntryKindCode;
   readonly batch?: RecordBatchHeader;
-  /** Requires feature level 3, or 8 for a merged batch. */
   readonly recordIndex?: RecordIndex | undefined;
-  /** Requires feature level 4. */
   readonly isTransactional?: boolean | undefined;
-  /** Set only for a Kafka batch, which requires feature level 7. */
+  /** Set only for a Kafka batch. */
   readonly bodyFormat?: BodyFormatCode | undefined;
   /** The number of offsets that an entry of kind `gap` takes. */
   readonly offsetSpan?: number;
@@ -207,7 +205,7 @@ export interface Replica {
   notifyWatchers(): void;
   /**
    * Notes that a client reads from this follower. For some time, the replica then learns of commits at once, and keeps
-   * new records in memory. `watch` reports the end of that time, and of `isInStep`. Requires `features.followerReads`.
+   * new records in memory. `watch` reports the end of that time, and of `isInStep`.
    */
   noteReader(): void;
   /** Notes a request for this replica, which postpones its parking. */

@@ -22,7 +22,7 @@ export interface Greeting {
 
 export const encodeGreeting = (greeting: Greeting): string => JSON.stringify(greeting);
 
-/** Returns undefined for the empty text of an older release, and for a text that no broker sends. */
+/** Returns undefined for an empty text, and for a text that no broker sends. */
 export function decodeGreeting(text: string): Greeting | undefined {
   let parsed: Partial<Greeting> | null;
   try {

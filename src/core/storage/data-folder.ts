@@ -7,7 +7,8 @@ import {
   type Identity,
   inCluster,
   mismatch,
-  OLDEST_DATA_FORMAT,
+  NEWEST_DATA_FORMAT,
+  OPENED_DATA_FORMAT,
   readIdentity,
   readIdentityCopy,
   withFormat,
@@ -86,7 +87,7 @@ async function loadIdentity(options: DataFolderOptions, store: ReplicaStore): Pr
     logger.error({ folder }, "the identity file was damaged; it is restored from its copy in the database");
   const known = typeof found === "object" ? found : (copy ?? (await newIdentity(options, store, found)));
   // The copy has a higher format if the identity file was replaced by an outdated one, for example from a backup.
-  const identity = withFormat(known, copy?.formatVersion ?? OLDEST_DATA_FORMAT);
+  const identity = withFormat(known, Math.max(copy?.formatVersion ?? 0, OPENED_DATA_FORMAT));
   if (found !== identity) await writeIdentity(files, folder, identity);
   // If the incarnations differ, the identity file comes from another disk. It does not overwrite the copy, because only
   // the copy has the identity of this disk.
@@ -116,7 +117,7 @@ async function newIdentity(
     );
   }
   await makeLastingFolder(files, `${folder}/${LOGS}`);
-  return { formatVersion: OLDEST_DATA_FORMAT, nodeId, incarnation: random.uuid() };
+  return { formatVersion: NEWEST_DATA_FORMAT, nodeId, incarnation: random.uuid() };
 }
 
 /** A broker's data folder, locked until it is closed. */
@@ -166,11 +167,11 @@ export class DataFolder {
   }
 
   /**
-   * Raises the format of the folder to at least `formatVersion`. Resolves when the new format is on disk. Releases that
-   * do not know the format refuse the folder from then on. Idempotent.
+   * Gives the folder the newest format. Resolves when that is on disk. Releases that do not know the format refuse the
+   * folder from then on. Idempotent.
    */
-  raiseFormat(formatVersion: 1 | 2 | 3): Promise<void> {
-    return this.#change((identity) => withFormat(identity, formatVersion));
+  raiseFormat(): Promise<void> {
+    return this.#change((identity) => withFormat(identity, NEWEST_DATA_FORMAT));
   }
 
   #change(change: (identity: Identity) => Identity): Promise<void> {

@@ -4,13 +4,10 @@ import { decodeCheckedJson, encodeCheckedJson } from "./checked-json.ts";
 import { type Files, replaceFile } from "./files.ts";
 import type { ReplicaStore } from "./replica-store.ts";
 
-/**
- * The first format of a data folder, and the only one that release 0.1.0 knows. A folder gets format 2 before a broker
- * writes anything to it that release 0.1.0 would treat as damage, such as a frame of version 2.
- */
-export const OLDEST_DATA_FORMAT = 1;
+const OLDEST_DATA_FORMAT = 1;
+/** A folder gets at least this format when it is opened. Release 0.1.0 would treat frames of version 2 as damage. */
+export const OPENED_DATA_FORMAT = 2;
 /** The database may contain small logs, which releases up to 0.3.0 would take for lost. */
-export const SMALL_LOGS_FORMAT = 3;
 export const NEWEST_DATA_FORMAT = 3;
 
 /** Identifies the broker to which a data folder belongs. */

@@ -17,7 +17,7 @@ export interface ReplicaRecord {
   readonly replicaId: ReplicaId;
 }
 
-/** What a broker knows of a parked replica without opening it. From feature level 11 on. */
+/** What a broker knows of a parked replica without opening it. */
 export interface Parking {
   /** All members have this term, and have applied their log through this index. */
   readonly term: Term;

@@ -45,11 +45,6 @@ interface SegmentedLogsOptions {
   /** The journal that all logs share for small appends. Without a journal, every append is synced in its own log. */
   readonly journal?: { readonly folder: string; readonly appendBytesMax: number };
   /**
-   * Raises the data folder to format 2, which release 0.1.0 refuses to open. Each log calls this function before it
-   * writes its first frame of version 2, because release 0.1.0 would treat such a frame as damage.
-   */
-  readonly raiseDataFormat: () => Promise<void>;
-  /**
    * The size of the tail cache, in bytes, for all logs together. Frames that are not yet in their log's segments stay
    * in memory even beyond this size.
    */
@@ -109,7 +104,7 @@ export class SegmentedLogs {
    * replica has acknowledged nothing. In a later term, a missing log counts as lost: the new log is in doubt.
    */
   async open(record: ReplicaRecord, settings: LogSettings, callbacks: LogCallbacks): Promise<Log> {
-    const { clock, time, store, raiseDataFormat } = this.#options;
+    const { clock, time, store } = this.#options;
     const files = this.#files;
     this.#bootId ??= readBootId(files);
     this.#ends ??= this.#openEnds();
@@ -137,7 +132,6 @@ export class SegmentedLogs {
       openSegments,
       syncSeconds: this.#syncSeconds,
       bootId,
-      raiseDataFormat,
       logsFolder: small === undefined ? this.#logsFolder : IN_DATABASE,
       small,
       folder,

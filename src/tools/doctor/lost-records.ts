@@ -80,7 +80,6 @@ function openCopy(folder: string): Promise<Log> {
     syncSeconds: noOpMetrics.histogram("quire_log_sync_duration_seconds", {}),
     isNew: false,
     bootId: "",
-    raiseDataFormat: async () => undefined,
   });
 }
 

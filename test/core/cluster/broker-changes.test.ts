@@ -187,8 +187,4 @@ test("a removal is refused with the reason and the remedy", async () => {
   await cluster.stop(node(4));
   await assert.rejects(setState(3, "leaving", 4), /it is not connected/);
   await assert.rejects((await setUp(1)).setState(1, "leaving"), /no broker would remain/);
-  const old = await clusterOfThree(founding(1, 2, 3));
-  await assert.rejects(async () => old.brokers.get(node(1))?.controller.setBrokerState(node(2), "drained"), {
-    reason: "FEATURE_LEVEL_UNSUPPORTED",
-  });
 });

@@ -167,15 +167,6 @@ test("a broker that does not know the time dates records by the latest clock, so
   assert.equal(broker.offMs.latest, WEEK_MS);
 });
 
-test("a broker uses its own clock if the others run a release that does not announce clocks", async () => {
-  const broker = new Broker([2, 3]);
-  [broker.telling, broker.mute] = [[], [2, 3]];
-  await broker.start();
-  assert.equal(broker.time.now().earliestMs, 0);
-  broker.clock.advance(20_000);
-  assert.deepEqual(broker.offMs, { earliest: 0, latest: 0 });
-});
-
 test("a clock that decides alone is uncertain until a majority or a day confirms it", async () => {
   const broker = new Broker([2, 3]);
   [broker.telling, broker.mute] = [[], [2, 3]];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
 import { silentLogger } from "../../../src/base/ports.ts";
 import { LeaderBalancer, type Misplaced, planTransfers } from "../../../src/core/cluster/leader-balancer.ts";
 import { LocalView } from "../../../src/core/cluster/local-view.ts";
@@ -169,12 +169,4 @@ test("a preferred broker with a short log leads only after ten minutes", async (
   assert.deepEqual(transfers, []);
   await clock.advance(30_000);
   assert.deepEqual(transfers, ["3: orders/0 to 2"]);
-});
-
-test("a broker of release 0.1.0, which cannot report its open replicas, does not count as starting", async () => {
-  const { clock, view } = setUp(async () => {});
-  const starting = new StartingBrokers({ view, clock, countOpen: () => Promise.reject(new Error("unimplemented")) });
-  view.onPeerUp(node(2), "disk-2", OLDEST_FEATURE_LEVEL);
-  view.onPeerUp(node(3), "disk-3", NEWEST_FEATURE_LEVEL);
-  assert.deepEqual([await starting.isStarting(node(2)), await starting.isStarting(node(3))], [false, true]);
 });

@@ -262,13 +262,6 @@ test("the topic of the coordinators gets three replicas when the cluster has thr
   await cluster.clock.until(() => cluster.set(partition.replicaSetId).configuration.voters.length === 3);
 });
 
-test("below feature level 6 nothing moves", async () => {
-  const one = brokerOf(await clusterOfThree(founding(1, 2, 3)), 1);
-  await one.controller.createTopic({ name: "orders", replicas: 2 });
-  await assert.rejects(one.controller.startMoves(to(1, 2)), /need feature level 6/);
-  await assert.rejects(one.controller.updateTopic("orders", { replicas: 3 }), /need feature level 6/);
-});
-
 test("a move that gets another target returns to the present replicas before it copies", async () => {
   const { cluster, one } = await sixBrokers();
   await one.controller.createTopic({ name: "load", placements: [[1, 2, 3].map(node)] });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.ts";
-import { features } from "../../../src/base/feature-level.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
 import { silentLogger } from "../../../src/base/ports.ts";
 import type { MetadataCommand } from "../../../src/core/cluster/metadata/metadata-sections.ts";
 import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.ts";
@@ -26,7 +26,7 @@ class Fixture {
   isReachable = true;
   isTimeKnown = true;
 
-  constructor(featureLevel = features.transactions.level) {
+  constructor(featureLevel = NEWEST_FEATURE_LEVEL) {
     this.state = new MetadataState({ ...founding(1), featureLevel });
     const { clock, uses } = this;
     const admin = {
@@ -141,15 +141,13 @@ test("while the time is unknown, no name is forgotten and no use is lost", async
   assert.deepEqual(cluster.names, ["billing"]);
 });
 
-test("below feature level 4, commands and snapshots stay the same, and the time of a name begins when the level is raised", async () => {
-  const cluster = new Fixture(features.queues.level);
+test("the time of a name from below feature level 4 begins when the level is raised", async () => {
+  const cluster = new Fixture(3);
   cluster.init("idle");
-  cluster.uses.note(cluster.init("writes").producerId);
-  await cluster.pass(2 * EXPIRE_MS);
-  assert.deepEqual(cluster.commands, ["init-producer", "init-producer"]);
+  cluster.init("writes");
   assert.ok(cluster.state.snapshot().includes('"producers":[3,[["idle",1,0],["writes",2,0]]]'));
 
-  cluster.apply({ kind: "raise-feature-level", featureLevel: features.transactions.level, incarnations: ["disk-1"] });
+  cluster.apply({ kind: "raise-feature-level", featureLevel: NEWEST_FEATURE_LEVEL, incarnations: ["disk-1"] });
   assert.deepEqual(cluster.apply({ kind: "forget-producer-names", usedBeforeMs: cluster.clock.wallMs() }), []);
   await cluster.pass(EXPIRE_MS);
   assert.deepEqual(cluster.names, ["idle", "writes"]);

@@ -53,9 +53,3 @@ test("the voters of the metadata need their machines too", async () => {
     /the cluster metadata has 3 replicas, and only 2 machines/,
   );
 });
-
-test("a cluster that may have brokers of an earlier release refuses no such removal", async () => {
-  const controller = await controllerWith([beside(1)], { featureLevel: features.domainCheck.level - 1 });
-  await controller.setBrokerState(node(3), "leaving");
-  assert.match((await controller.evacuationObstacle(node(3))) ?? "", /needs broker 1001/);
-});

@@ -32,35 +32,26 @@ async function startReceiver(context: TestContext) {
 
 async function forward(
   context: TestContext,
-  featureLevel: number | undefined,
+  isAlive: boolean,
   { address = "127.0.0.1:1", peerAddress = "127.0.0.1:1" },
 ): Promise<void> {
   const client = new PeerClient(dial, systemClock);
   context.after(() => client.close());
-  const calls = new ForwardedCalls(client, { featureLevelOf: () => featureLevel }, noOpMetrics);
+  const calls = new ForwardedCalls(client, { isAlive: () => isAlive }, noOpMetrics);
   const to = { nodeId: nodeId(2), incarnation: "i2", address, peerAddress, rack: "" };
   await calls.call(to, { ...ownCall(() => 5_000), caller }, adminService.DeleteTopic, { name: "orders" });
 }
 
-test("a broker that supports feature level 2 receives forwarded requests and their callers at its peer address", async (context) => {
+test("a broker receives forwarded requests and their callers at its peer address", async (context) => {
   const receiver = await startReceiver(context);
-  await forward(context, 2, { peerAddress: receiver.address });
+  await forward(context, true, { peerAddress: receiver.address });
   const [headers] = receiver.received;
   assert.ok(headers !== undefined && isForwarded(headers));
   assert.deepEqual(forwardedCaller(headers), caller);
 });
 
-test("an older broker receives forwarded requests at its public address", async (context) => {
-  const receiver = await startReceiver(context);
-  await forward(context, 1, { address: receiver.address });
-  assert.ok(receiver.received[0] !== undefined && isForwarded(receiver.received[0]));
-});
-
 test("a request to a broker that does not listen, or has no link, was certainly not sent", async (context) => {
-  for (const featureLevel of [2, undefined]) {
-    await assert.rejects(
-      forward(context, featureLevel, {}),
-      (error) => error instanceof NoAnswerError && !error.wasSent,
-    );
+  for (const isAlive of [true, false]) {
+    await assert.rejects(forward(context, isAlive, {}), (error) => error instanceof NoAnswerError && !error.wasSent);
   }
 });

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type TestContext, test } from "node:test";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
 import { nodeId, replicaId } from "../../../src/base/ids.ts";
 import { silentLogger } from "../../../src/base/ports.ts";
-import { requireFeature } from "../../../src/base/refusals.ts";
 import { systemClock, systemRandom } from "../../../src/base/system-ports.ts";
 import type { BrokerInfo } from "../../../src/core/cluster/view.ts";
 import { GrpcFormationPeers } from "../../../src/core/links/grpc-formation-peers.ts";
@@ -36,12 +36,12 @@ const identity = (id: number) => ({
   clusterId: "c",
   incarnation: `i${id}`,
   peerAddress: "",
-  featureLevel: 1,
+  featureLevel: NEWEST_FEATURE_LEVEL,
 });
 const nothing = (): undefined => undefined;
 
 /** Starts the port of broker 1, of whose cluster brokers 1 and 2 are members. Without `files`, the port has no TLS. */
-async function serve(context: TestContext, files: CertificateFiles | undefined, featureLevel = 11) {
+async function serve(context: TestContext, files: CertificateFiles | undefined) {
   const [failures, registered] = [[] as string[], [] as number[]];
   const events = {
     onMessage: nothing,
@@ -78,14 +78,13 @@ async function serve(context: TestContext, files: CertificateFiles | undefined, 
   const server = new GrpcServer(peerServerOptions, tls && { tls });
   const handlers = createPeerHandlers({
     formation: {
-      onProbe: () => ({ broker: info(1), featureLevel: 1, state: "empty", founders: "" }),
+      onProbe: () => ({ broker: info(1), featureLevel: NEWEST_FEATURE_LEVEL, state: "empty", founders: "" }),
       onFound: async () => {},
     },
     ...{
       network: () => network,
       admin: () => admin,
       isMember: (id) => id <= 2,
-      requireFeature: (feature) => requireFeature(featureLevel, feature),
       peers: { forwardRegister: () => assert.fail() },
     },
     ...{ controllerPeerAddress: nothing, completeness: nothing, moves: nothing, statistics: nothing },
@@ -214,15 +213,5 @@ test("the certificate of a machine is valid for its further brokers, and for no 
   const further = dialer(context, await ofMachine(1002)).peers;
   for (const other of [2, 2002])
     await assert.rejects(further.register(address, info(other)), { reason: "CLUSTER_MISMATCH" });
-  assert.deepEqual(registered, [1002]);
-});
-
-test("a further broker joins with the certificate of its machine only from feature level 11", async (context) => {
-  const { address, registered } = await serve(context, ours.broker(1), 10);
-  await assert.rejects(
-    dialer(context, await ofMachine(2)).peers.register(address, info(1002)),
-    /one certificate for all brokers/,
-  );
-  await dialer(context, await ours.issue({ broker: 1002 })).peers.register(address, info(1002));
   assert.deepEqual(registered, [1002]);
 });

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
 import { type TestContext, test } from "node:test";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
 import { nodeId } from "../../../src/base/ids.ts";
 import { limits } from "../../../src/base/limits.ts";
 import { OutgoingStream } from "../../../src/core/links/outgoing-stream.ts";
@@ -19,7 +20,7 @@ const hello = {
   clusterId: "c",
   incarnation: "i1",
   peerAddress: "",
-  featureLevel: 1,
+  featureLevel: NEWEST_FEATURE_LEVEL,
   toNodeId: 2,
 };
 const nothing = (): void => {};

@@ -69,13 +69,16 @@ test("a new peer receives all leaderships, and later the changes", async () => {
   assert.deepEqual(b.leaderships.at(-1), { from: 1, full: false, list: [lead(3, false), lead(9)] });
 });
 
-test("a broker knows the feature level of its peer, also after an upgrade of the peer", async () => {
-  const [a, b] = [await startBroker(1), await startBroker(2, { featureLevel: 1 })];
+test("a broker knows the feature level of its peer, also after a rollback of the peer", async () => {
+  const [a, b] = [await startBroker(1), await startBroker(2, { featureLevel: NEWEST_FEATURE_LEVEL + 1 })];
   await connect(a, b);
-  assert.deepEqual([a.featureLevels.get(b.node), b.featureLevels.get(a.node)], [1, NEWEST_FEATURE_LEVEL]);
+  assert.deepEqual(
+    [a.featureLevels.get(b.node), b.featureLevels.get(a.node)],
+    [NEWEST_FEATURE_LEVEL + 1, NEWEST_FEATURE_LEVEL],
+  );
   await b.kill();
-  const upgraded = await startBroker(2, { port: Number(b.address.split(":")[1]) });
-  await connect(a, upgraded);
+  const rolledBack = await startBroker(2, { port: Number(b.address.split(":")[1]) });
+  await connect(a, rolledBack);
   assert.equal(a.featureLevels.get(b.node), NEWEST_FEATURE_LEVEL);
 });
 

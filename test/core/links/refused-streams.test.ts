@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
 import * as grpc from "@grpc/grpc-js";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
 import { systemClock } from "../../../src/base/system-ports.ts";
 import { Callers } from "../../../src/core/links/callers.ts";
 import { encodePeerMessage, type Hello, PROTOCOL_VERSION } from "../../../src/core/links/peer-message-codec.ts";
@@ -20,7 +21,7 @@ const helloOf2: Hello = {
   incarnation: "i2",
   toNodeId: 1,
   peerAddress: "",
-  featureLevel: 1,
+  featureLevel: NEWEST_FEATURE_LEVEL,
 };
 
 /** Opens a stream, sends the messages, and returns the reason of the refusal. */

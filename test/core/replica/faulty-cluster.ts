@@ -85,8 +85,6 @@ export class FaultyCluster {
   readonly flying: Flying[] = [];
   /** Pairs `from>to` of brokers whose messages are lost. */
   readonly blocked = new Set<string>();
-  /** The feature level of the cluster. It may rise while the brokers run. */
-  featureLevel = 1;
   readonly #options: FaultyClusterOptions;
 
   constructor(options: FaultyClusterOptions) {
@@ -146,7 +144,6 @@ export class FaultyCluster {
       folder: "/data/logs",
       store,
       cacheBytes,
-      raiseDataFormat: async () => undefined,
     });
     const process = { manager: this.#manager(broker, { clock, store, logs }), clock, store };
     broker.process = process;
@@ -188,7 +185,6 @@ export class FaultyCluster {
       metrics: noOpMetrics,
       tickMs: timing.tickMs,
       takesRecords: () => true,
-      featureLevel: () => this.featureLevel,
       time: wallTime(clock),
       core: CORE,
       machineFor: () => ({ machine: shared ?? this.witness.machine(), cutPolicy }),

@@ -18,11 +18,9 @@ const joint: Configuration = {
   learners: [member(4)],
   incoming: { voters: [member(4)], w: 1, r: 1 },
 };
-const at = (featureLevel: number): FrameOptions => ({
-  featureLevel: () => featureLevel,
+const OPTIONS: FrameOptions = {
   time: { now: () => ({ earliestMs: 900, latestMs: 1_000, isCertain: true }) },
-});
-const LEVEL_1 = at(1);
+};
 const entry = (index: number, kind: Entry["kind"], payload: Payload | null): Entry<Payload> => ({
   index: logIndex(index),
   term: term(3),
@@ -39,7 +37,7 @@ test("a leader gives its entries consecutive offsets, and only records take any"
       entry(8, EntryKind.noOp, null),
     ],
     offset(10),
-    LEVEL_1,
+    OPTIONS,
   );
   assert.deepEqual(
     made.map((frame) => [frame.index, frame.baseOffset, frame.batch.recordCount]),
@@ -56,15 +54,15 @@ test("a leader gives its entries consecutive offsets, and only records take any"
 test("a follower stores the leader's frame unchanged, and refuses one that does not begin at its next offset", () => {
   const [frame] = frames(5, 5, { baseOffset: 4 });
   assert.ok(frame !== undefined);
-  assert.equal(framesOf([entryOf(frame)], offset(4), LEVEL_1)[0], frame);
-  assert.throws(() => framesOf([entryOf(frame)], offset(3), LEVEL_1), {
+  assert.equal(framesOf([entryOf(frame)], offset(4), OPTIONS)[0], frame);
+  assert.throws(() => framesOf([entryOf(frame)], offset(3), OPTIONS), {
     reason: "REPLICA_FAILED",
     message: /entry 5 of term \d+ begins at offset 4 .* next offset of this log is 3/,
   });
 });
 
 test("a configuration survives encoding and decoding", () => {
-  const [frame] = framesOf([{ ...entry(5, EntryKind.configuration, null), configuration: joint }], offset(0), LEVEL_1);
+  const [frame] = framesOf([{ ...entry(5, EntryKind.configuration, null), configuration: joint }], offset(0), OPTIONS);
   assert.ok(frame !== undefined);
   assert.deepEqual(entryOf(frame).configuration, joint);
   assert.equal(entryOf(frames(5, 5)[0] ?? frame).configuration, undefined);

@@ -1,7 +1,7 @@
 /**
  * Runs replica managers with many kinds of faults at once. Each run follows from one seed: crashes with and without
  * power loss, failing syncs, restarts, lost, repeated and reordered messages, one-way and full partitions, trims,
- * snapshots, changes of members, W and R, transfers, reads, and a raise of the feature level. In some runs one disk, of
+ * snapshots, changes of members, W and R, transfers and reads. In some runs one disk, of
  * the W - 1 that the promise covers, gets bit errors and loses whole logs.
  *
  * With `flush: interval`, a power cut or a disk error loses acknowledged entries of its broker. These faults then hit
@@ -101,9 +101,7 @@ export class RandomRun {
 
   async run(): Promise<Totals> {
     for (const broker of this.#cluster.brokers) void this.#cluster.start(broker).catch(() => undefined);
-    const raisedAt = this.#random.below(2 * STEPS);
     for (let step = 0; step < STEPS; step++) {
-      if (step === raisedAt) this.#cluster.featureLevel = 2;
       await this.#random.pick(this.#actions)?.();
       for (let turns = this.#random.below(3); turns > 0; turns--) await turn();
       this.#cluster.look();

@@ -28,14 +28,14 @@ export class ReplicaCluster {
   readonly clock = new FakeClock();
   /** Shared by all brokers. */
   readonly metrics = new MemoryMetrics();
+  /** The entries of the first release have the time 0. */
+  datesEntries = true;
   readonly managers = new Map<NodeId, LocalReplicaManager>();
   readonly stores = new Map<NodeId, MemoryStore>();
   readonly #cut = new Set<NodeId>();
   #sentCount = 0;
   /** Whether a message is lost without a notice to its sender. */
   isLost: (from: NodeId, to: NodeId, envelope: ReplicaEnvelope) => boolean = () => false;
-  /** The feature level of the cluster as each broker knows it. It may rise while they run. */
-  featureLevelOf: (broker: NodeId) => number = () => 1;
   readonly #initial: Configuration;
 
   readonly #logsOf: ((id: NodeId, shared: { clock: FakeClock; store: MemoryStore }) => LogFactory) | undefined;
@@ -65,7 +65,12 @@ export class ReplicaCluster {
       store,
       logs: this.#logsOf?.(self, { clock: this.clock, store }) ?? {
         open: async (_record, settings, callbacks) =>
-          new MemoryLog({ clock: this.clock, time: wallTime(this.clock), settings, callbacks }),
+          new MemoryLog({
+            clock: this.clock,
+            time: wallTime({ wallMs: () => (this.datesEntries ? this.clock.wallMs() : 0) }),
+            settings,
+            callbacks,
+          }),
         setAside: async () => "",
         delete: async () => undefined,
       },
@@ -81,8 +86,7 @@ export class ReplicaCluster {
       metrics: this.metrics,
       tickMs: timing.tickMs,
       takesRecords: () => true,
-      featureLevel: () => this.featureLevelOf(self),
-      time: wallTime(this.clock),
+      time: wallTime({ wallMs: () => (this.datesEntries ? this.clock.wallMs() : 0) }),
       core: { ...timing, inflightMessagesMax: 16, inflightBytesMax: 64 * KIB },
       machineFor: () => ({ machine: new PartitionState(installedModules), cutPolicy: "records" }),
       leadershipChanged: () => undefined,

@@ -69,7 +69,6 @@ class Fixture {
     metrics: noOpMetrics,
     tickMs: timing.tickMs,
     takesRecords: () => this.hasRoom,
-    featureLevel: () => 1,
     time: wallTime(this.clock),
     core: { ...timing, inflightMessagesMax: 16, inflightBytesMax: 64 * KIB },
     machineFor: () => ({ machine: new PartitionState(installedModules), cutPolicy: "records" }),

@@ -47,7 +47,6 @@ test("a leader serves only after it has applied an entry of its own term, becaus
     metrics: noOpMetrics,
     tickMs: timing.tickMs,
     takesRecords: () => true,
-    featureLevel: () => 1,
     time: wallTime(clock),
     core: { ...timing, inflightMessagesMax: 16, inflightBytesMax: 64 * KIB },
     machineFor: () => ({ machine: new PartitionState(installedModules), cutPolicy: "records" }),

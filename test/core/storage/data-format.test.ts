@@ -1,16 +1,14 @@
-/** A data folder gets format 2 before it contains anything that commit 3cdeabf would take for damage, and keeps it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodeId } from "../../../src/base/ids.ts";
 import { silentLogger } from "../../../src/base/ports.ts";
 import { encodeCheckedJson } from "../../../src/core/storage/checked-json.ts";
 import { type DataFolder, openDataFolder } from "../../../src/core/storage/data-folder.ts";
-import { readIdentity, readIdentityCopy } from "../../../src/core/storage/identity.ts";
+import { makeLastingPath } from "../../../src/core/storage/files.ts";
+import { readIdentity, readIdentityCopy, writeIdentity } from "../../../src/core/storage/identity.ts";
 import { FaultyFiles } from "../../support/faulty-files.ts";
-import { frames, makerOf } from "../../support/frames.ts";
-import { entriesOf, turnsUntil } from "../../support/journal-disk.ts";
+import { turnsUntil } from "../../support/journal-disk.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
-import { openTestLog } from "../../support/storage-log.ts";
 
 const FOLDER = "/data";
 const NODE = nodeId(1);
@@ -49,19 +47,29 @@ async function formatsOf(files: FaultyFiles, store: DyingStore): Promise<unknown
   ];
 }
 
-test("a new folder has format 1, and a raised one has format 2 for good", async () => {
+/** Opens a folder that has only the identity file of release 0.1.0. */
+async function openOld(files: FaultyFiles, store: DyingStore): Promise<DataFolder> {
+  await makeLastingPath(files, FOLDER);
+  await writeIdentity(files, FOLDER, { formatVersion: 1, nodeId: NODE, incarnation: "incarnation" });
+  return await open(files, store);
+}
+
+test("a new folder has the newest format", async () => {
+  assert.equal((await open(new FaultyFiles(), new DyingStore())).identity.formatVersion, 3);
+});
+
+test("a folder of format 1 gets format 2 when it is opened, and format 3 for good when it is raised", async () => {
   const files = new FaultyFiles();
   const store = new DyingStore();
-  const folder = await open(files, store);
-  assert.deepEqual(await formatsOf(files, store), [1, 1]);
-  await Promise.all([folder.raiseFormat(2), folder.joinCluster("a"), folder.raiseFormat(2)]);
-  const { calls } = files;
-  await folder.raiseFormat(1);
-  await folder.raiseFormat(2);
-  assert.equal(files.calls, calls, "nothing is written again");
+  const folder = await openOld(files, store);
   assert.deepEqual(await formatsOf(files, store), [2, 2]);
+  await Promise.all([folder.raiseFormat(), folder.joinCluster("a"), folder.raiseFormat()]);
+  const { calls } = files;
+  await folder.raiseFormat();
+  assert.equal(files.calls, calls, "nothing is written again");
+  assert.deepEqual(await formatsOf(files, store), [3, 3]);
   const again = await open(files.restart(), store);
-  assert.deepEqual(again.identity, { formatVersion: 2, nodeId: 1, incarnation: "incarnation", clusterId: "a" });
+  assert.deepEqual(again.identity, { formatVersion: 3, nodeId: 1, incarnation: "incarnation", clusterId: "a" });
 });
 
 test("a process that ends while it raises the format leaves the old one or the new one, in the file and in its copy", async () => {
@@ -70,10 +78,10 @@ test("a process that ends while it raises the format leaves the old one or the n
     for (let chance = 0; chance < 4; chance++) {
       const files = new FaultyFiles();
       const store = new DyingStore();
-      const folder = await open(files, store);
+      const folder = await openOld(files, store);
       files.diesAfter = files.calls + diesAfter;
       let isRaised = false;
-      folder.raiseFormat(2).then(
+      folder.raiseFormat().then(
         () => {
           isRaised = true;
         },
@@ -83,12 +91,12 @@ test("a process that ends while it raises the format leaves the old one or the n
       const next = files.crash((bound) => chance % bound);
       const left = await formatsOf(next, store);
       const { identity } = await open(next, store);
-      assert.equal(identity.formatVersion, isRaised || left.includes(2) ? 2 : 1);
+      assert.equal(identity.formatVersion, isRaised || left.includes(3) ? 3 : 2);
       assert.deepEqual(await formatsOf(next, store), [identity.formatVersion, identity.formatVersion]);
       found.add(`${left}${isRaised ? " raised" : ""}`);
     }
   }
-  assert.deepEqual([...found].sort(), ["1,1", "2,1", "2,2 raised"]);
+  assert.deepEqual([...found].sort(), ["2,2", "3,2", "3,3 raised"]);
 });
 
 test("the higher format counts when the identity file is lost, damaged or outdated", async () => {
@@ -96,32 +104,11 @@ test("the higher format counts when the identity file is lost, damaged or outdat
   for (const change of ["lost", Buffer.from("damaged"), old] as const) {
     const files = new FaultyFiles();
     const store = new DyingStore();
-    await (await open(files, store)).raiseFormat(2);
+    await (await openOld(files, store)).raiseFormat();
     if (change === "lost") files.lose(`${FOLDER}/identity`);
     else files.damage(`${FOLDER}/identity`, () => change);
     const next = files.restart();
-    assert.equal((await open(next, store)).identity.formatVersion, 2);
-    assert.deepEqual(await formatsOf(next, store), [2, 2]);
+    assert.equal((await open(next, store)).identity.formatVersion, 3);
+    assert.deepEqual(await formatsOf(next, store), [3, 3]);
   }
-});
-
-test("a log writes frames of version 1 at once, and frames of version 2 only when the data folder has format 2", async () => {
-  const files = new FaultyFiles();
-  const requests: (() => void)[] = [];
-  const raiseDataFormat = (): Promise<void> => new Promise((resolve) => requests.push(resolve));
-  const { log, settled } = await openTestLog({ files, raiseDataFormat });
-  log.append(frames(1, 2));
-  await settled();
-  const mixed = makerOf("mixed").frames(3, 6);
-  log.append(mixed);
-  await turnsUntil(() => requests.length > 0);
-  const { calls } = files;
-  for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
-  assert.deepEqual([files.calls, log.syncedIndex], [calls, 2]);
-  requests[0]?.();
-  await settled();
-  log.append(makerOf("mixed").frames(7, 9));
-  await settled();
-  assert.equal(requests.length, 1, "the log asks for format 2 once");
-  assert.deepEqual(await entriesOf(log), [...frames(1, 2), ...mixed, ...makerOf("mixed").frames(7, 9)]);
 });

@@ -80,7 +80,6 @@ test("a missing log is lost, unless its replica was never in a term", async () =
     folder: "/data/logs",
     store,
     cacheBytes: MIB,
-    raiseDataFormat: async () => undefined,
   });
   const record = { replicaSetId: replicaSetId(3), replicaId: replicaId(8) };
   const settings = { segmentBytes, segmentAgeMs: 0, flush: "batch", flushIntervalMs: 1 } as const;

@@ -23,7 +23,6 @@ const logsOn = (disk: JournalDisk): SegmentedLogs =>
     journal: { folder: JOURNAL_FOLDER, appendBytesMax: 32 * KIB },
     store: disk.store,
     cacheBytes: MIB,
-    raiseDataFormat: async () => undefined,
   });
 
 const open = (logs: SegmentedLogs, record: ReplicaRecord): Promise<Log> =>

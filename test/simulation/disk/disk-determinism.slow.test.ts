@@ -34,7 +34,6 @@ async function runLog(process: SimProcess, disk: SimDisk): Promise<void> {
     folder: "/data/logs",
     store,
     cacheBytes: 10_000,
-    raiseDataFormat: async () => undefined,
   });
   const { term: before } = await store.hardState(RECORD.replicaSetId);
   const log = await logs.open(RECORD, SETTINGS, { onSynced: () => undefined, onFailed: () => process.die() });

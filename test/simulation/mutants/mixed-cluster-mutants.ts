@@ -33,14 +33,6 @@ export const mixedClusterMutants: readonly Mutant[] = [
     cluster("each broker counts as a machine", ["core/cluster/failure-domains.ts", "=> machine ?? ", "=> "]),
   ),
   inMix(
-    ["producer", "upgrade"],
-    cluster("a controller raises the feature level without a look at the brokers", [
-      "core/cluster/controller/brokers-admin.ts",
-      "supported >= featureLevel",
-      "true",
-    ]),
-  ),
-  inMix(
     ["producer", "growth", "backups"],
     growth("a restore adds all partitions at once", [
       "tools/backup/restore-steps.ts",

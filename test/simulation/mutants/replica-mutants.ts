@@ -85,14 +85,6 @@ export const replicaMutants: readonly Mutant[] = [
       "index <= log.lastIndex",
     ]),
   ),
-  leftTo(
-    "test/core/replica/feature-levels.test.ts",
-    mutant("entries have version 2 before the feature level is raised", [
-      "core/replica/frames.ts",
-      "featureLevel() >= 2 ? 2 : 1",
-      "2",
-    ]),
-  ),
   mutant("an acknowledgement has the offset after the batch", [
     "core/replica/core-runner.ts",
     "baseOffset: this.#lastBaseOffset",

@@ -143,12 +143,4 @@ export const smallLogMutants: readonly Mutant[] = [
     "test/core/storage/small/small-room.test.ts",
     mutant("small logs together have no limit", ["core/storage/small/small-room.ts", " - this.usedBytes", ""]),
   ),
-  leftTo(
-    "test/node/raise-data-format.test.ts",
-    mutant("the data folder allows small logs below feature level 10", [
-      "node/raise-data-format.ts",
-      "supports(level, features.smallLogs)",
-      "level >= features.smallLogs.level - 1",
-    ]),
-  ),
 ];

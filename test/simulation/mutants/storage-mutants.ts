@@ -181,14 +181,6 @@ export const storageMutants: readonly Mutant[] = [
     ]),
   ),
   leftTo(
-    "test/core/storage/data-format.test.ts",
-    mutant("a frame of version 2 is written before the data folder has format 2", [
-      "core/storage/segments/log-writer.ts",
-      "this.#isDataFormatDue = !this.#isDataFormatRaised;",
-      "",
-    ]),
-  ),
-  leftTo(
     "test/core/storage/segments/truncation.test.ts",
     mutant("truncated entries stay in the file", [
       "core/storage/segments/pending-cut.ts",

@@ -23,7 +23,7 @@ export function createBrokers(
         nodeId: at + 1,
         founders: plan.brokers,
         brokers,
-        featureLevel: plan.firstLevel,
+        foundingLevel: plan.firstLevel,
         racks,
         pace,
         journalBytesMax,

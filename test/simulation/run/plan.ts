@@ -81,7 +81,7 @@ export interface Plan {
   readonly racks: number;
   /** For each broker that joins the machine of a founder at the start, the node id of that founder. */
   readonly furtherBrokers?: readonly number[];
-  /** The feature level of the brokers and the cluster at the start. Default: the newest. */
+  /** The feature level with which the cluster is founded. Default: the newest. */
   readonly firstLevel?: number;
   readonly topics: readonly TopicPlan[];
   readonly producers: readonly ProducerPlan[];

@@ -1,5 +1,4 @@
 import type { DiskHealth } from "../../../src/base/cluster/disk-health.ts";
-import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
 import { KIB } from "../../../src/base/limits.ts";
 import type { ProcessUsage } from "../../../src/base/ports.ts";
 import type { TierStore } from "../../../src/core/broker/tiers/tiers-port.ts";
@@ -52,7 +51,7 @@ export interface SimBrokerOptions {
    */
   readonly listensForCalls?: boolean;
   /** Default: the newest. */
-  readonly featureLevel?: number | undefined;
+  readonly foundingLevel?: number | undefined;
   readonly racks: number;
   readonly pace: number;
   readonly journalBytesMax: number;
@@ -93,8 +92,6 @@ export class SimBroker {
   isOff: boolean;
   /** Set while the broker is outside the core that must serve after the other faults. */
   lastingFault: LastingFault | undefined;
-  /** The newest feature level that its next process announces. */
-  featureLevel: number;
   replicas: LocalReplicaManager | undefined;
   routing: InstalledRouting | undefined;
   verification: VerificationJob | undefined;
@@ -111,7 +108,6 @@ export class SimBroker {
     this.disk = new SimDisk({ world, machine: this.machine, capacityBytes: DISK_BYTES });
     this.address = `${this.machine.name}:${CLIENT_PORT}`;
     this.isOff = nodeId > options.founders;
-    this.featureLevel = options.featureLevel ?? NEWEST_FEATURE_LEVEL;
     this.#config = configOf(options, { isFounder: !this.isOff });
   }
 
@@ -145,7 +141,6 @@ export class SimBroker {
   start(): void {
     const staysDown = this.lastingFault === "dead" || this.lastingFault === "without power";
     if (this.process !== undefined || this.isOff || staysDown) return;
-    const { featureLevel } = this;
     const { network, observer, onEnd, onLog, measures, openTierStore } = this.#options;
     const process = this.machine.start();
     this.process = process;
@@ -180,7 +175,7 @@ export class SimBroker {
         ports: { ...ports, openTierStore: openTierStore && ((_, { stopped }) => openTierStore(process, stopped)) },
         logger: traceLogger(process.world, process.name, onLog && ((message) => onLog(this, message))),
         signal: stopping.signal,
-        featureLevel,
+        foundingLevel: this.#options.foundingLevel,
         ...(this.#options.hasMetrics === true && { metrics: this.metrics }),
         observer: Object.assign(observed, {
           routed,

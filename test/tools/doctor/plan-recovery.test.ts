@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../../src/base/ids.ts";
 import { majority } from "../../../src/base/topics/quorum-settings.ts";
-import { lossText } from "../../../src/cli/doctor/loss-text.ts";
 import { makeFoundingRecord } from "../../../src/core/cluster/formation/cluster-membership.ts";
 import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.ts";
 import { planConfiguration } from "../../../src/core/cluster/reconcile-plan.ts";
@@ -238,11 +237,6 @@ test("a sole voter returns to its quorums under load, when a learner counts as c
     planConfiguration(alone, goal, (id) => endsRound.delete(id), isLost),
     { kind: "reconfigure", target: goal },
   );
-});
-
-test("the report names the founding feature level to which a cluster without surviving metadata returns", () => {
-  const survey = { ...surveyOf(1, { terms: [1] }), copies: [copyOf(ORDERS, 1, { terms: [1] })] };
-  assert.match(lossText(lossReport(planRecovery([survey], NODES.slice(1)))), /feature\s+level\s+6\b/);
 });
 
 /** The voters on these brokers, with majorities as quorums. */

@@ -1,5 +1,4 @@
 import { toQuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
 import { limits } from "../../../base/limits.ts";
 import type { Clock, Logger, Timer } from "../../../base/ports.ts";
@@ -16,16 +15,7 @@ import { type DiskLimits, type DiskUse, needsRelief, roomBytesOf } from "./disk-
 export interface AutoBalancerOptions {
   readonly view: Pick<
     ClusterView,
-    | "self"
-    | "controller"
-    | "ready"
-    | "featureLevel"
-    | "brokers"
-    | "isAlive"
-    | "topics"
-    | "topic"
-    | "partition"
-    | "watch"
+    "self" | "controller" | "ready" | "brokers" | "isAlive" | "topics" | "topic" | "partition" | "watch"
   >;
   readonly admin: Pick<MovesAdmin, "startMoves"> & BalanceAdmin;
   /** Measures the cluster and plans. Fails if a broker does not report its sizes. */
@@ -96,7 +86,7 @@ export class AutoBalancer {
 
   get #isInCharge(): boolean {
     const { view } = this.#options;
-    return !this.#isStopped && view.ready && view.controller === view.self && supports(view, features.operations);
+    return !this.#isStopped && view.ready && view.controller === view.self;
   }
 
   #newcomers(): NodeId[] {

@@ -1,15 +1,9 @@
 import { Slots } from "../../../base/algorithms/slots.ts";
-import {
-  encodeListeners,
-  hasListeners,
-  PROTOCOL_NAME,
-  storedListeners,
-} from "../../../base/cluster/listener-addresses.ts";
+import { encodeListeners, PROTOCOL_NAME } from "../../../base/cluster/listener-addresses.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.ts";
+import { FEATURE_LEVEL_MIN, NEWEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import { limits } from "../../../base/limits.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import type { Sliced } from "../../../base/scheduler/sliced.ts";
 import type { BrokerState, BrokersAdmin, RemovalOptions } from "../broker-info.ts";
 import { checkDomainsStay, checkEnoughStay, checkSuccessor, unfitSuccessor } from "../metadata/check-leaving.ts";
@@ -67,15 +61,12 @@ async function startMoves(leader: MetadataLeader, options: Options, moves: reado
   if (moves.length > 0) await movesAdmin(leader, options).startMoves(moves);
 }
 
-const keepsDomains = ({ featureLevel }: ClusterView, { allowFewerDomains }: RemovalOptions): boolean =>
-  supports(featureLevel, features.domainCheck) && allowFewerDomains !== true;
-
-function checkRemoval({ view, machine }: Options, nodeId: NodeId, removal: RemovalOptions): void {
+function checkRemoval({ machine }: Options, nodeId: NodeId, removal: RemovalOptions): void {
   const { brokers, topics } = machine.state.sections;
   if (!brokers.all.has(nodeId)) return;
   if (removal.successor !== undefined) checkSuccessor({ nodeId, successor: removal.successor }, brokers.all);
   checkEnoughStay(nodeId, brokers.all.values(), topics.all.values());
-  if (keepsDomains(view, removal))
+  if (removal.allowFewerDomains !== true)
     checkDomainsStay(nodeId, {
       brokers: brokers.all.values(),
       topics: topics.all.values(),
@@ -91,7 +82,6 @@ interface StateRequest extends RemovalOptions {
 async function setState(leader: MetadataLeader, options: Options, request: StateRequest): Promise<void> {
   const { nodeId, state, successor } = request;
   const { view, hasRoom, logger } = options;
-  requireFeature(view, features.operations);
   if (successor !== undefined && successor !== view.broker(nodeId)?.successor) {
     if (state !== "leaving") throw unfitSuccessor(nodeId, successor, "only a leaving broker has a successor");
     if (successor !== nodeId && view.broker(successor) !== undefined && !view.isAlive(successor))
@@ -105,7 +95,7 @@ async function setState(leader: MetadataLeader, options: Options, request: State
   if (isResumed) await start(planResumption(view, hasRoom, nodeId));
   const removal = {
     ...(successor !== undefined && { successor }),
-    ...(keepsDomains(view, request) && { keepsDomains: true as const }),
+    ...(request.allowFewerDomains !== true && { keepsDomains: true as const }),
   };
   await leader.propose({ kind: "set-broker-state", nodeId, state, ...(state === "leaving" && removal) });
   logger.info({ nodeId, state, successor }, "state of a broker set");
@@ -131,13 +121,10 @@ async function register(
       { details: { nodeId: broker.nodeId, peerAddress: former.peerAddress }, retryAfterMs: 1_000 },
     );
   }
-  // Without its machine, a new broker would get replicas of the same partitions as the other brokers there.
-  if (former === undefined && broker.machine !== undefined)
-    requireFeature(view, features.machines, `broker ${broker.nodeId} names a machine, which needs`);
   const registration = await leader.propose({
     kind: "register-broker",
-    broker: encodeListeners(atLevel(broker, view.featureLevel)),
-    ...(view.featureLevel > OLDEST_FEATURE_LEVEL && { featureLevel: view.featureLevel }),
+    broker: encodeListeners(broker),
+    featureLevel: view.featureLevel,
   });
   logger.info(
     { nodeId: broker.nodeId, incarnation: broker.incarnation, former: former?.incarnation, ...registration },
@@ -146,22 +133,21 @@ async function register(
   return registration;
 }
 
-/** Leaves out the fields that the metadata does not store at this feature level. */
-const atLevel = ({ listeners = {}, machine, ...broker }: BrokerInfo, featureLevel: number): BrokerInfo => ({
-  ...broker,
-  ...hasListeners(storedListeners(listeners, featureLevel)),
-  ...(machine !== undefined && supports(featureLevel, features.machines) && { machine }),
-});
-
 const isRunning = ({ nodeId, incarnation }: BrokerInfo, view: Options["view"]): boolean =>
   nodeId === view.self || view.linkedIncarnation(nodeId) === incarnation;
 
 async function raiseFeatureLevel(leader: MetadataLeader, { view, logger }: Options): Promise<number> {
   const before = view.featureLevel;
   if (before >= NEWEST_FEATURE_LEVEL) return before;
-  checkFeatureLevelSupport(view, NEWEST_FEATURE_LEVEL);
+  // No broker serves below the minimum, so waiting for a dead one would keep the whole cluster down.
+  const isUpgrade = before >= FEATURE_LEVEL_MIN;
+  if (isUpgrade) checkFeatureLevelSupport(view, NEWEST_FEATURE_LEVEL);
   const incarnations = view.brokers().map(({ incarnation }) => incarnation);
-  await leader.propose({ kind: "raise-feature-level", featureLevel: NEWEST_FEATURE_LEVEL, incarnations });
+  await leader.propose({
+    kind: "raise-feature-level",
+    featureLevel: isUpgrade ? NEWEST_FEATURE_LEVEL : FEATURE_LEVEL_MIN,
+    incarnations,
+  });
   logger.info({ featureLevel: view.featureLevel, before }, "feature level raised");
   return view.featureLevel;
 }

@@ -1,11 +1,9 @@
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import { eitherOf, isNumeric } from "../../../base/settings/setting-row.ts";
 import { checkKafkaConfigs } from "../../../base/topics/kafka-configs.ts";
 import { describeBounds, isWithin } from "../../../base/topics/number-bounds.ts";
 import { turnsTieringOn } from "../../../base/topics/tiering.ts";
-import { featuresOfSettings, type TopicSettingRow, topicSettingRows } from "../../../base/topics/topic-settings.ts";
+import { type TopicSettingRow, topicSettingRows } from "../../../base/topics/topic-settings.ts";
 import type { TopicSettings } from "../view.ts";
 
 const ROWS = new Map<string, TopicSettingRow>(topicSettingRows.map((row) => [row.name, row]));
@@ -26,20 +24,9 @@ export function checkTopicSettings({ kafkaConfigs = {}, ...settings }: Partial<T
   }
 }
 
-/**
- * Returns the settings as a metadata command contains them. Undefined values are left out, because they would overwrite
- * defaults or present settings. So are settings that the brokers of this level do not know, and that change nothing.
- *
- * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
- */
-export function settingsAtLevel(settings: Partial<TopicSettings>, featureLevel: number): Partial<TopicSettings> {
-  for (const feature of featuresOfSettings(settings)) requireFeature(featureLevel, feature);
-  const isKnown = (name: string): boolean => {
-    const feature = name === "kafkaConfigs" ? features.kafkaConfigs : ROWS.get(name)?.feature;
-    return feature === undefined || supports(featureLevel, feature);
-  };
-  return Object.fromEntries(Object.entries(settings).filter(([name, value]) => value !== undefined && isKnown(name)));
-}
+/** Leaves out undefined values, which would overwrite defaults or present settings. */
+export const givenSettings = (settings: Partial<TopicSettings>): Partial<TopicSettings> =>
+  Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
 
 /**
  * Decides `tiered` for a change of settings. It stays absent until it is turned on, because its presence tells brokers

@@ -1,7 +1,5 @@
-import { features } from "../../../base/feature-level.ts";
 import { METADATA_REPLICA_SET, type NodeId } from "../../../base/ids.ts";
 import type { Clock, Logger, Random } from "../../../base/ports.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import type { Scheduler } from "../../../base/scheduler/scheduler.ts";
 import type { ReplicaManager } from "../../replica/replica-ports.ts";
 import type { AccessAdmin } from "../access-info.ts";
@@ -80,14 +78,7 @@ export function createController(options: ControllerOptions): Controller {
 }
 
 const accessAdmin = (leader: MetadataLeader, { view }: Pick<ControllerOptions, "view">): AccessAdmin => ({
-  changeAccess: (command) =>
-    leader.confirmRefusals(() => {
-      requireFeature(view, features.security);
-      const notes =
-        command.kind === "set-user" ? command.notes : command.kind === "change-rules" ? command.of : undefined;
-      if (notes !== undefined) requireFeature(view, features.userNotes);
-      return leader.propose(command);
-    }),
+  changeAccess: (command) => leader.confirmRefusals(() => leader.propose(command)),
   async newestAccessVersion() {
     await leader.check().readIndex();
     return view.access.version;

@@ -1,4 +1,4 @@
-import { checkGroupName, checkGroupNameAtLevel } from "../../../base/names.ts";
+import { checkGroupName } from "../../../base/names.ts";
 import type { GroupChange, GroupInfo, GroupsAdmin, GroupVersionAdmin } from "../group-info.ts";
 import type { ControllerOptions } from "./controller.ts";
 import type { MetadataLeader } from "./metadata-leader.ts";
@@ -18,7 +18,6 @@ export const groupsAdmin = (
   async changeGroup(change) {
     leader.check();
     checkGroupName(change.group);
-    checkGroupNameAtLevel(change.group, machine.state.sections.featureLevel.level);
     return await leader.propose({ kind: "change-group", change });
   },
   async deleteGroup(name, version) {

@@ -78,7 +78,7 @@ export class MetadataLeader {
       replica.propose(
         {
           kind: EntryKind.command,
-          body: encodeCommand<typeof command>(command, machine.state.sections.featureLevel.level),
+          body: encodeCommand<typeof command>(command),
         },
         (done) => {
           if (expectation !== undefined) machine.forget(expectation);

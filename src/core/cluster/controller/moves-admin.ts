@@ -1,8 +1,7 @@
 import { QuireError } from "../../../base/errors.ts";
-import { features } from "../../../base/feature-level.ts";
 import type { ReplicaSetId } from "../../../base/ids.ts";
 import { KIB } from "../../../base/limits.ts";
-import { partitionNotFound, requireFeature } from "../../../base/refusals.ts";
+import { partitionNotFound } from "../../../base/refusals.ts";
 import { runSliced } from "../../../base/scheduler/sliced.ts";
 import type { MoveTarget } from "../metadata/moves.ts";
 import type { MoveRequest, MovesAdmin } from "../move-info.ts";
@@ -26,7 +25,6 @@ export function movesAdmin(leader: MetadataLeader, options: Options): MovesAdmin
   const { view, machine, logger } = options;
   const change = <Result>(decide: () => Promise<Result>): Promise<Result> =>
     leader.confirmRefusals(async () => {
-      requireFeature(view, features.operations);
       return await decide();
     });
   return {

@@ -5,10 +5,7 @@ import type { ClusterAdmin } from "../view.ts";
 import type { ControllerOptions } from "./controller.ts";
 import type { MetadataLeader } from "./metadata-leader.ts";
 
-/**
- * The changes by which unused producer names expire. Callers must check that the cluster has feature level 4, because
- * older brokers stop at these commands.
- */
+/** The changes by which unused producer names expire. */
 export interface ProducerNamesAdmin {
   /** Records that these named producers are in use now. */
   recordProducerUse(producerIds: readonly number[]): Promise<void>;

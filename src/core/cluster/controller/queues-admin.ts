@@ -1,7 +1,4 @@
-import { features } from "../../../base/feature-level.ts";
-import { checkQueueGroupNameAtLevel } from "../../../base/names.ts";
 import { checkOwnedGroupChange, partInUse } from "../../../base/queues/served-queue-guards.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import { checkNotCompanion } from "../../../base/topics/companion-topic.ts";
 import type { MetadataSections } from "../metadata/metadata-sections.ts";
 import type { QueueCommand, QueuesAdmin } from "../queue-info.ts";
@@ -17,12 +14,9 @@ export const queuesAdmin = (
     // metadata.
     await leader.check().readIndex();
     const { sections } = machine.state;
-    requireFeature(sections.featureLevel.level, features.queues);
-    // Not checked when the command is applied, because replicas of all releases must reach the same result.
-    if (command.kind === "configure-queue") {
-      checkQueueGroupNameAtLevel(command.name, sections.featureLevel.level);
+    // Not checked when the command is applied, because a replay of an old log must reach the same result.
+    if (command.kind === "configure-queue")
       checkNotCompanion(command.settings.deadLetterTopic ?? command.defaults?.deadLetterTopic ?? "");
-    }
     checkOwner(command, sections);
     const id = unchangedId(command, sections);
     if (id !== undefined) return { id, version: sections.queues.version };

@@ -1,10 +1,9 @@
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { METADATA_REPLICA_SET, type NodeId, replicaId } from "../../../base/ids.ts";
 import { limits } from "../../../base/limits.ts";
-import { checkTopicName, checkTopicNameAtLevel } from "../../../base/names.ts";
+import { checkTopicName } from "../../../base/names.ts";
 import { checkOwnedTopicChange, partInUse } from "../../../base/queues/served-queue-guards.ts";
-import { metadataNotRead, requireFeature, topicNotFound } from "../../../base/refusals.ts";
+import { metadataNotRead, topicNotFound } from "../../../base/refusals.ts";
 import { runSliced, type Sliced, visitEach } from "../../../base/scheduler/sliced.ts";
 import { isInternalTopic } from "../../../base/topics/coordinator-topic.ts";
 import { checkQuorum, majority } from "../../../base/topics/quorum-settings.ts";
@@ -15,7 +14,7 @@ import type { CreateTopic, StoredTopic } from "../metadata/topics.ts";
 import { BrokerChooser } from "../moves/choose-brokers.ts";
 import type { ClusterAdmin, TopicChange, TopicInfo, TopicRequest, TopicSpec } from "../view.ts";
 import { checkChosenPlacements } from "./check-chosen-placements.ts";
-import { checkTopicSettings, resolveTiering, settingsAtLevel } from "./check-topic-settings.ts";
+import { checkTopicSettings, givenSettings, resolveTiering } from "./check-topic-settings.ts";
 import type { ControllerOptions } from "./controller.ts";
 import type { MetadataLeader } from "./metadata-leader.ts";
 import { candidatesFor, defaultReplicas, place } from "./placement.ts";
@@ -92,8 +91,6 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
     readQuorum = isResized ? majority(replicas) : undefined,
   } = change;
   checkPartitions(partitions);
-  const { featureLevel } = options.view;
-  if (change.keepOrder === true) requireFeature(featureLevel, features.growth);
   if (partitions < topic.partitions) {
     const description =
       `topic ${name} has ${topic.partitions} partitions and cannot be reduced to ${partitions}, ` +
@@ -125,11 +122,7 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
     ...(writeQuorum !== undefined && { writeQuorum }),
     ...(readQuorum !== undefined && { readQuorum }),
     ...(settings !== undefined && {
-      settings: resolveTiering(
-        settingsAtLevel(settings, options.view.featureLevel),
-        topic.settings,
-        options.hasStore === true,
-      ),
+      settings: resolveTiering(givenSettings(settings), topic.settings, options.hasStore === true),
     }),
   });
   options.logger.info({ topic: name, change }, "topic changed");
@@ -139,7 +132,7 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
 /**
  * Returns the brokers of each partition for another number of replicas.
  *
- * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_ENOUGH_BROKERS
+ * @throws QuireError NOT_ENOUGH_BROKERS
  */
 function* resizedPlacements(
   { view, hasRoom }: Options,
@@ -147,7 +140,6 @@ function* resizedPlacements(
   replicas: number,
   chosen: TopicChange["targets"],
 ): Sliced<readonly (readonly NodeId[])[]> {
-  requireFeature(view, features.operations);
   if (chosen !== undefined) {
     checkChosenPlacements(chosen, { partitions: topic.partitions, replicas }, view);
     return chosen;
@@ -177,19 +169,14 @@ function specOf(
   { view, topicDefaults, hasStore = false, localRetentionMs = 0 }: Options,
 ): TopicSpec {
   if (!isInternalTopic(request.name)) checkTopicName(request.name);
-  checkTopicNameAtLevel(request.name, view.featureLevel);
   const { partitions = 1, replicas = defaultReplicas(view) } = request;
   checkPartitions(partitions);
   const { writeQuorum = majority(replicas), readQuorum = majority(replicas) } = request;
   checkQuorum({ n: replicas, w: writeQuorum, r: readQuorum });
   checkTopicSettings(request.settings ?? {});
-  const given = settingsAtLevel(request.settings ?? {}, view.featureLevel);
+  const given = givenSettings(request.settings ?? {});
   const isTieredByDefault =
-    localRetentionMs > 0 &&
-    hasStore &&
-    supports(view, features.tiers) &&
-    given.tiered !== false &&
-    !isInternalTopic(request.name);
+    localRetentionMs > 0 && hasStore && given.tiered !== false && !isInternalTopic(request.name);
   return {
     name: request.name,
     partitions,

@@ -1,5 +1,5 @@
 import { QuireError } from "../../../base/errors.ts";
-import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.ts";
+import { NEWEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.ts";
 import type { NodeId, ReplicaId } from "../../../base/ids.ts";
 import { limits } from "../../../base/limits.ts";
 import { majority } from "../../../base/topics/quorum-settings.ts";
@@ -23,10 +23,7 @@ export interface FoundingRecord {
   readonly r: number;
   /** The peer list of all founders, in canonical form. */
   readonly peerList: string;
-  /**
-   * The feature level with which the cluster was created. Absent for level 1, so that the record has the format of
-   * release 0.1.0.
-   */
+  /** The feature level with which the cluster was created. Absent for level 1. */
   readonly featureLevel?: number;
   /** Only release 0.5.0 writes it: see `ClusterFeatureLevel`. */
   readonly compatibility?: string;
@@ -61,15 +58,11 @@ export function makeFoundingRecord(
   clusterId: string,
   peerList: string,
   brokers: readonly BrokerInfo[],
-  featureLevel: number = OLDEST_FEATURE_LEVEL,
+  featureLevel: number,
 ): FoundingRecord {
   const founders = [...brokers]
     .sort((a, b) => a.nodeId - b.nodeId)
-    .map(({ machine, ...broker }, index) => ({
-      ...broker,
-      ...(machine !== undefined && supports(featureLevel, features.machines) && { machine }),
-      replicaId: (index + 1) as ReplicaId,
-    }));
+    .map((broker, index) => ({ ...broker, replicaId: (index + 1) as ReplicaId }));
   const quorum = majority(founders.length);
   return {
     clusterId,
@@ -77,7 +70,7 @@ export function makeFoundingRecord(
     w: quorum,
     r: quorum,
     peerList,
-    ...(featureLevel > OLDEST_FEATURE_LEVEL && { featureLevel }),
+    featureLevel,
   };
 }
 

@@ -2,12 +2,14 @@
  * Decides the next step of a broker that belongs to no cluster. The functions are pure. `formation.ts` carries out
  * their decisions.
  */
+
 import { toQuireError } from "../../../base/errors.ts";
 import { NEWEST_FEATURE_LEVEL } from "../../../base/feature-level.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import type { BrokerInfo } from "../view.ts";
 import { decodeFoundingRecord, type FoundingRecord, founderOf } from "./cluster-membership.ts";
 import type { ProbeAnswer } from "./formation-types.ts";
+import { whyTooOld } from "./older-broker.ts";
 import { canonicalPeerList, type FoundingPeer } from "./peer-list.ts";
 
 export interface Probed {
@@ -185,6 +187,8 @@ function conflictWith({ self, peers, probed }: FormationSituation): string | und
   for (const { nodeId, peerAddress, answer } of probed) {
     if (answer === undefined) continue;
     const { broker, state, founders } = answer;
+    const tooOld = whyTooOld(answer);
+    if (tooOld !== undefined) return tooOld;
     if (nodeId !== undefined && broker.nodeId !== nodeId)
       return `the peer list has broker ${nodeId} at ${peerAddress}, but broker ${broker.nodeId} answers there`;
     if (nodeId === undefined && broker.nodeId === self.nodeId && broker.incarnation !== self.incarnation) {

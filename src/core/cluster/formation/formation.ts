@@ -21,8 +21,8 @@ import { canonicalPeerList, checkPeerList, type FoundingPeer } from "./peer-list
 
 export interface FormationOptions {
   readonly self: BrokerInfo;
-  /** The feature level that this broker announces. Default: the newest. */
-  readonly featureLevel?: number;
+  /** The feature level of a cluster that this broker creates. Default: the highest that all founders support. */
+  readonly foundingLevel?: number | undefined;
   /** The founders, including this broker. Empty for a broker that was started with join addresses. */
   readonly peers: readonly FoundingPeer[];
   /** Peer addresses of a cluster to join. With `peers` too, a cluster that answers at one of them comes first. */
@@ -132,8 +132,8 @@ export class Formation implements FormationHandler {
   }
 
   onProbe(): ProbeAnswer {
-    const { self, peers, featureLevel = NEWEST_FEATURE_LEVEL } = this.#options;
-    const known = { broker: self, featureLevel, founders: canonicalPeerList(peers) };
+    const { self, peers } = this.#options;
+    const known = { broker: self, featureLevel: NEWEST_FEATURE_LEVEL, founders: canonicalPeerList(peers) };
     if (this.#membership === undefined || this.#encodedRecord === undefined) {
       const busy = this.#saving !== undefined || this.#registering || this.#caller !== undefined || peers.length === 0;
       return { ...known, state: busy ? "joining" : "empty" };
@@ -189,7 +189,9 @@ export class Formation implements FormationHandler {
    * broker crashes in between, the others get the record when they probe this broker after its restart. If its disk is
    * lost too, no broker has the record, and a new cluster is founded.
    */
-  async #found({ brokers, peerList, featureLevel }: Extract<FormationStep, { kind: "found" }>): Promise<void> {
+  async #found(step: Extract<FormationStep, { kind: "found" }>): Promise<void> {
+    const { brokers, peerList } = step;
+    const featureLevel = this.#options.foundingLevel ?? step.featureLevel;
     const { network, random, logger, self } = this.#options;
     const founding = makeFoundingRecord(random.uuid(), peerList, brokers, featureLevel);
     await this.#becomeFounder(founding);

@@ -1,6 +1,5 @@
-import { type AddressByProtocol, addressFields, storedListeners } from "../../../base/cluster/listener-addresses.ts";
+import { type AddressByProtocol, addressFields } from "../../../base/cluster/listener-addresses.ts";
 import { type QuireError, toQuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import type { Clock, Logger, Timer } from "../../../base/ports.ts";
 import { Backoff } from "../../../base/retry.ts";
 import type { BrokerInfo, ClusterView } from "../view.ts";
@@ -33,10 +32,9 @@ const LOST_MS = 3_000;
  * Registers this broker again when its addresses, its machine or its rack differ from those in the cluster metadata.
  *
  * The other brokers normally learn a new address from this broker's connections (`Hello.peerAddress`). This fails if
- * the other brokers run a release that ignores the field. It also fails if only `join` contains valid addresses of the
- * other brokers, because the links need the node id of each address, and `join` has no node ids. In both cases, this
- * broker never gets current metadata, so it registers through any broker that answers. In the same way, a broker learns
- * of its removal after all brokers that it knew have left too.
+ * only `join` contains valid addresses of the other brokers, because the links need the node id of each address, and
+ * `join` has no node ids. This broker then never gets current metadata, so it registers through any broker that
+ * answers. In the same way, a broker learns of its removal after all brokers that it knew have left too.
  */
 export class Registration {
   readonly #options: RegistrationOptions;
@@ -72,14 +70,13 @@ export class Registration {
     if (this.#busy || this.#timer !== undefined) return;
     const known = view.broker(self.nodeId);
     if (known === undefined || known.incarnation !== self.incarnation) return;
-    const hasListeners = areEqual(known.listeners ?? {}, storedListeners(self.listeners ?? {}, view.featureLevel));
-    const hasMachine = !supports(view, features.machines) || known.machine === self.machine;
+    const hasListeners = areEqual(known.listeners ?? {}, self.listeners ?? {});
     if (
       known.address === self.address &&
       known.peerAddress === self.peerAddress &&
       known.rack === self.rack &&
-      hasListeners &&
-      hasMachine
+      known.machine === self.machine &&
+      hasListeners
     ) {
       this.#backoff.reset();
       return;

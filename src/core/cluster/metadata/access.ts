@@ -1,6 +1,5 @@
 import type { AccessRule, Quota } from "../../../base/access/access.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import {
   type AccessChange,
   type ChangeRules,
@@ -16,6 +15,7 @@ import { userDigest } from "../user-digest.ts";
 import { FormerUsers, type SavedFormerUsers } from "./former-users.ts";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
 import { QuotaTable } from "./quota-table.ts";
+import { wasAppendedWith } from "./replayed-level.ts";
 import { RuleTable } from "./rule-table.ts";
 import { userAfter, withoutToken, withToken } from "./user-changes.ts";
 import { UserTable } from "./user-table.ts";
@@ -61,7 +61,7 @@ export class Access implements MetadataSection {
       this.#store(userAfter(command, this.users.all.get(command.user), { nextId: this.#version + 1, nowMs })),
     "delete-user": ({ user }: DeleteUser, { sections }: ApplyContext): Applied<AccessChange> => {
       const stored = this.users.find(user);
-      if (supports(sections.featureLevel.level, features.formerAuthors)) {
+      if (wasAppendedWith(sections, "formerAuthors")) {
         const former = { id: stored.id, name: user, roles: stored.roles, rules: this.rules.of(`user:${user}`) };
         this.formerUsers.add(former, () => [...sections.queues.authors(), ...sections.protocols.authors()]);
       }

@@ -1,4 +1,3 @@
-import { features, supports } from "../../../base/feature-level.ts";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
 import type { BalanceChange, BalanceNotes } from "../balance-info.ts";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
@@ -33,14 +32,6 @@ export class Balance implements MetadataSection, BalanceNotes {
       return { result: undefined, change: NO_CHANGE };
     },
   };
-
-  /**
-   * Notes a new broker. One that joins below `features.operations` is no newcomer, so that an upgrade moves no data by
-   * itself.
-   */
-  joined(nodeId: NodeId, featureLevel: number): void {
-    if (supports(featureLevel, features.operations)) this.newcomers.add(nodeId);
-  }
 
   /** Leaves an empty section out, so that snapshots below `features.operations` keep their bytes. */
   save(): Saved {

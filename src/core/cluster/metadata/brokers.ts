@@ -1,6 +1,6 @@
 import { decodeListeners, type EncodedListeners, encodeListeners } from "../../../base/cluster/listener-addresses.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { features, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.ts";
+import { OLDEST_FEATURE_LEVEL } from "../../../base/feature-level.ts";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId } from "../../../base/ids.ts";
 import { limits } from "../../../base/limits.ts";
 import { brokerNotFound, brokerRemoved } from "../../../base/refusals.ts";
@@ -11,6 +11,7 @@ import type { BrokerInfo, BrokerRegistration } from "../view.ts";
 import { checkDomainsStay, checkEnoughStay, checkSuccessor } from "./check-leaving.ts";
 import { raisedMeanwhile } from "./cluster-feature-level.ts";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
+import { wasAppendedWith } from "./replayed-level.ts";
 
 export interface StoredBroker extends BrokerInfo {
   readonly metadataReplicaId: ReplicaId;
@@ -196,8 +197,7 @@ export class Brokers implements MetadataSection {
       throw changedMeanwhile(nodeId);
     this.#brokers.delete(nodeId);
     const isFounder = this.#founders.some((founder) => founder.nodeId === nodeId) && !this.#formerFounders.has(nodeId);
-    if (isFounder && supports(sections.featureLevel.level, features.formerFounders))
-      this.#formerFounders.set(nodeId, peerAddress);
+    if (isFounder && wasAppendedWith(sections, "formerFounders")) this.#formerFounders.set(nodeId, peerAddress);
     this.#removed.add(incarnation);
     for (const [former, owner] of this.#retired) {
       if (owner !== nodeId) continue;
@@ -221,8 +221,8 @@ export class Brokers implements MetadataSection {
     if (former === undefined) this.#checkCount();
     const metadataReplicaId = sections.replicaIds.newReplicaId();
     this.#brokers.set(broker.nodeId, { ...(former && withoutOptional(former)), ...broker, metadataReplicaId });
-    if (former === undefined) sections.balance.joined(broker.nodeId, sections.featureLevel.level);
-    else this.#retired.set(former.incarnation, broker.nodeId);
+    if (former !== undefined) this.#retired.set(former.incarnation, broker.nodeId);
+    else if (wasAppendedWith(sections, "newcomers")) sections.balance.newcomers.add(broker.nodeId);
     const replaced =
       former === undefined ? NO_CHANGE : sections.topics.replaceReplicas(broker.nodeId, sections.replicaIds);
     return {

@@ -61,10 +61,9 @@ export class ClusterFeatureLevel implements MetadataSection {
     return this.#level;
   }
 
-  /** Leaves `featureLevel` out at level 1, so that a snapshot has the same bytes as in release 0.1.0. */
   save(): Saved {
     return {
-      ...(this.#level > OLDEST_FEATURE_LEVEL && { featureLevel: this.#level }),
+      featureLevel: this.#level,
       ...(this.#compatibility !== undefined && { compatibility: this.#compatibility }),
     };
   }

@@ -14,7 +14,7 @@ export interface RecordedFence {
   readonly offset: number;
 }
 
-/** Records fences, or lowers recorded ones. From feature level 10 on. */
+/** Records fences, or lowers recorded ones. */
 export interface RecordFences {
   readonly kind: "record-fences";
   readonly topicId: string;

@@ -1,6 +1,5 @@
 import { parseJsonInSlices } from "../../../base/algorithms/parse-json-in-slices.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { OLDEST_FEATURE_LEVEL } from "../../../base/feature-level.ts";
 import { METADATA_REPLICA_SET, type ReplicaId, type ReplicaSetId } from "../../../base/ids.ts";
 import { finish, type Sliced } from "../../../base/scheduler/sliced.ts";
 import { majority } from "../../../base/topics/quorum-settings.ts";
@@ -14,7 +13,7 @@ import type { ProtocolSection } from "./protocol-sections.ts";
 import { jsonInSlices } from "./saved-rows.ts";
 import type { SectionKey } from "./section-key.ts";
 
-/** The version of snapshots at feature level 1. Release 0.1.0 can read only this version. */
+/** Snapshots of this version have fewer fields. */
 const VERSION_AT_LEVEL_1 = 1;
 const VERSION = 2;
 
@@ -76,9 +75,8 @@ export class MetadataState<Own extends { readonly kind: string } = never> {
   }
 
   #saved(): object {
-    const version = this.#sections.featureLevel.level === OLDEST_FEATURE_LEVEL ? VERSION_AT_LEVEL_1 : VERSION;
     const saved = Object.values<MetadataSection>(this.#sections).map((section) => section.save());
-    return Object.assign({ version, clusterId: this.founding.clusterId }, ...saved);
+    return Object.assign({ version: VERSION, clusterId: this.founding.clusterId }, ...saved);
   }
 
   /**

@@ -1,10 +1,10 @@
 import { hasReserve } from "../../../base/access/producer-owner.ts";
 import { assert } from "../../../base/assert.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { limits } from "../../../base/limits.ts";
 import type { ProducerInfo } from "../view.ts";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
+import { wasAppendedWith } from "./replayed-level.ts";
 
 /**
  * The number of epochs that a named producer gets when it is initialized. If the producer gives up a batch, it
@@ -24,7 +24,7 @@ interface ReserveProducerIds {
 interface InitProducer {
   readonly kind: "init-producer";
   readonly name: string;
-  /** The user who asks. From feature level 9 on. */
+  /** The user who asks. */
   readonly owner?: string | undefined;
 }
 
@@ -37,7 +37,7 @@ interface RecordProducerUse {
   readonly producerIds: readonly number[];
 }
 
-/** Forgets the names whose last use is dated before `usedBeforeMs`. From feature level 4 on. */
+/** Forgets the names whose last use is dated before `usedBeforeMs`. */
 interface ForgetProducerNames {
   readonly kind: "forget-producer-names";
   readonly usedBeforeMs: number;
@@ -77,10 +77,7 @@ export class Producers implements MetadataSection {
       change: NO_CHANGE,
     }),
     "init-producer": (command: InitProducer, { sections, acceptedTimeMs }: ApplyContext): Applied<ProducerInfo> => ({
-      result: this.#init(
-        command,
-        supports(sections.featureLevel.level, features.transactions) ? acceptedTimeMs : undefined,
-      ),
+      result: this.#init(command, wasAppendedWith(sections, "datedProducerNames") ? acceptedTimeMs : undefined),
       change: NO_CHANGE,
     }),
     "record-producer-use": (
@@ -147,7 +144,6 @@ export class Producers implements MetadataSection {
         "QUOTA_EXCEEDED",
         `the cluster has ${this.#byName.size} named producers; ` +
           `the limit is ${limits.namedProducers}: use the same producer name in each run, or no name; ` +
-          `from feature level ${features.transactions.level} on, ` +
           "the cluster forgets names that are unused for producers.expireMs",
         { details: { limit: limits.namedProducers } },
       );

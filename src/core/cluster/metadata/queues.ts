@@ -3,7 +3,6 @@ import { assert } from "../../../base/assert.ts";
 import { QuireError } from "../../../base/errors.ts";
 import { describeFilter, type Filter, isSameFilter, normalFilter } from "../../../base/filters/filter.ts";
 import { queueLimits } from "../../../base/limits.ts";
-import { checkTopicNameAtLevel } from "../../../base/names.ts";
 import { type Abandoning, abandoningIn } from "../../../base/queues/abandonment-rules.ts";
 import {
   checkQueueSettings,
@@ -32,6 +31,7 @@ import type {
 import { ByTopic } from "./by-topic.ts";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
 import type { MetadataSections } from "./metadata-sections.ts";
+import { wasAppendedWith } from "./replayed-level.ts";
 import { SavedRows, type Saving } from "./saved-rows.ts";
 import { afterFences, placeOf } from "./schedule-place.ts";
 
@@ -237,7 +237,8 @@ export class Queues implements MetadataSection, QueuesView {
       throw new QuireError("INVALID_SETTING", message, { details: { group: name } });
     }
     checkQueueSettings(settings, topic);
-    checkTopicNameAtLevel(settings.deadLetterTopic, sections.featureLevel.level);
+    if (/[A-Z]/.test(settings.deadLetterTopic) && !wasAppendedWith(sections, "topicCapitals"))
+      throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", `the name ${settings.deadLetterTopic} has capitals`);
     const begun = {
       id: this.#nextId,
       topic,

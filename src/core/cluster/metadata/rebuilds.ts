@@ -37,7 +37,7 @@ interface Saved {
   };
 }
 
-/** The notes on absent brokers, and the commands of their rebuild. From `features.rebuild` on. */
+/** The notes on absent brokers, and the commands of their rebuild. */
 export class Rebuilds implements MetadataSection {
   #absences: readonly Absence[] = [];
   /** The absent brokers off which a rebuild has started moves. */

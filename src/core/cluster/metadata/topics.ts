@@ -1,6 +1,5 @@
 import { assert } from "../../../base/assert.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
 import { limits } from "../../../base/limits.ts";
 import { topicNotFound } from "../../../base/refusals.ts";
@@ -22,6 +21,7 @@ import {
   rowOf,
   type StoredPartition,
 } from "./partitions.ts";
+import { wasAppendedWith } from "./replayed-level.ts";
 import { ReplicaCounts } from "./replica-counts.ts";
 import type { ReplicaIds } from "./replica-ids.ts";
 import { SavedRows } from "./saved-rows.ts";
@@ -42,7 +42,7 @@ export interface CreateTopic {
   readonly spec: TopicSpec;
   /** The brokers of each partition's replicas, starting with the preferred leader. */
   readonly placements: readonly (readonly NodeId[])[];
-  /** Present for a topic that begins from the object store. From feature level 9 on. */
+  /** Present for a topic that begins from the object store. */
   readonly attached?: {
     readonly seeds: StagedSeeds;
     readonly fields: Pick<TopicInfo, "createdMs" | "version" | "isReadOnly" | "growths">;
@@ -63,10 +63,10 @@ interface UpdateTopic {
   readonly ifVersion?: number;
   /** The brokers of each new partition's replicas, starting with the preferred leader. */
   readonly added: readonly (readonly NodeId[])[];
-  /** See `TopicChange`. From feature level 10 on. */
+  /** See `TopicChange`. */
   readonly keepOrder?: true;
   readonly fences?: readonly number[];
-  /** Another number of replicas, and the brokers to which each existing partition moves. From feature level 6 on. */
+  /** Another number of replicas, and the brokers to which each existing partition moves. */
   readonly resize?: { readonly replicas: number; readonly targets: readonly (readonly NodeId[])[] };
   readonly writeQuorum?: number;
   readonly readQuorum?: number;
@@ -76,9 +76,9 @@ interface UpdateTopic {
 interface DeleteTopic {
   readonly kind: "delete-topic";
   readonly name: string;
-  /** The command is refused if the topic `name` has another id. From feature level 7 on. */
+  /** The command is refused if the topic `name` has another id. */
   readonly topicId?: string;
-  /** The command is refused unless the topic is read-only. From feature level 9 on. */
+  /** The command is refused unless the topic is read-only. */
   readonly ifReadOnly?: true;
 }
 
@@ -254,7 +254,7 @@ export class Topics implements MetadataSection {
     const assignments = [...existing, ...added];
     const settings = { ...topic.settings, ...command.settings, ...(kafkaConfigs && { kafkaConfigs }) };
     const grown = added.length > 0 &&
-      supports(sections.featureLevel.level, features.rocketmq) && {
+      wasAppendedWith(sections, "firstPartitions") && {
         originalPartitions: topic.originalPartitions ?? topic.partitions,
       };
     const updated: StoredTopic = {
@@ -286,7 +286,7 @@ export class Topics implements MetadataSection {
   #deleteWithCompanion(command: DeleteTopic, sections: MetadataSections): Applied<undefined> {
     const deleted = this.#delete(command, sections);
     const name = companionOf(command.name);
-    if (!this.#topics.has(name) || !supports(sections.featureLevel.level, features.remoting)) return deleted;
+    if (!this.#topics.has(name) || !wasAppendedWith(sections, "companionTopics")) return deleted;
     // A queue or a mapping from an earlier feature level can have such a name by chance.
     const { protocols } = sections;
     if (protocols.queuesOfTopic(name).some(({ ownsTopic }) => ownsTopic) || protocols.deletionRefusal(name))

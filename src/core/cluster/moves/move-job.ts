@@ -1,5 +1,4 @@
 import { toQuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
 import type { Timer } from "../../../base/ports.ts";
 import { COORDINATOR_REPLICAS, INTERNAL_TOPICS } from "../../../base/topics/coordinator-topic.ts";
@@ -70,7 +69,7 @@ export class MoveJob {
 
   #hasWork(): boolean {
     const { view, machine } = this.#options;
-    if (view.controller !== view.self || !supports(view, features.operations)) return false;
+    if (view.controller !== view.self) return false;
     return (
       machine.state.sections.topics.moving.size > 0 ||
       view.brokers().some(({ state }) => state === "leaving") ||

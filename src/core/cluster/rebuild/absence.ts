@@ -5,7 +5,6 @@ const HOLDS = ["reachable", "drained", "cancelled"] as const;
 
 export type ObstacleReason =
   | (typeof HOLDS)[number]
-  | "feature-level"
   | "several-machines"
   | "no-answer"
   | "no-quorum"

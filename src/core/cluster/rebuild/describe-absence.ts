@@ -1,10 +1,6 @@
 import { unreachable } from "../../../base/assert.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { formatDuration, plural } from "../../../base/text/format.ts";
-import type { ClusterView } from "../view.ts";
 import type { Absence } from "./absence.ts";
-import { downBrokers } from "./count-absence.ts";
-import { lowFeatureLevel } from "./obstacles.ts";
 
 /** Describes an absence for the log and for problems. Both texts lack a final dot. */
 export function describeAbsence(absence: Absence): { readonly summary: string; readonly remedy: string } {
@@ -37,21 +33,4 @@ export function describeAbsence(absence: Absence): { readonly summary: string; r
     default:
       return unreachable(phase);
   }
-}
-
-/**
- * Returns the absences to show. Below `features.rebuild` the metadata has none, so they are derived from this broker's
- * links and its own `delayMs`. Without a controller the notes are out of date, and no rebuild can happen.
- */
-export function shownAbsences(
-  view: Pick<ClusterView, "brokers" | "isAlive" | "controller" | "featureLevel">,
-  noted: readonly Absence[],
-  delayMs: number,
-): readonly Absence[] {
-  if (view.controller === undefined) return [];
-  if (supports(view, features.rebuild) || delayMs === 0) return noted;
-  const obstacles = [lowFeatureLevel(view.featureLevel)];
-  return downBrokers(view)
-    .filter(({ state }) => state === undefined)
-    .map(({ nodeId }) => ({ nodeId, countedMs: 0, delayMs, phase: "blocked", moves: 0, obstacles }));
 }

@@ -1,5 +1,4 @@
 /** The texts of the obstacles to a rebuild. */
-import { features } from "../../../base/feature-level.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import { plural } from "../../../base/text/format.ts";
 import type { Obstacle } from "./absence.ts";
@@ -29,12 +28,6 @@ export const cancelled = (nodeId: NodeId): Obstacle => ({
   reason: "cancelled",
   why: "an operator has cancelled the moves",
   remedy: `Start the broker, or run \`quire broker remove ${nodeId}\``,
-});
-
-export const lowFeatureLevel = (featureLevel: number): Obstacle => ({
-  reason: "feature-level",
-  why: `a rebuild needs feature level ${features.rebuild.level}, and the cluster has level ${featureLevel}`,
-  remedy: "Start or remove the broker, upgrade all brokers, and run `quire cluster upgrade`",
 });
 
 export const severalMachines = (others: readonly NodeId[]): Obstacle => ({

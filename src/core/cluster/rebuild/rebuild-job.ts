@@ -1,5 +1,4 @@
 import { QuireError, toQuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import type { Timer } from "../../../base/ports.ts";
 import { runSliced } from "../../../base/scheduler/sliced.ts";
@@ -13,7 +12,7 @@ import { cancellableRebuilds } from "../metadata/rebuilds.ts";
 import type { Sizes } from "../moves/plan-evacuation.ts";
 import { type Absence, type AbsencePhase, isDue, isHold, type Obstacle } from "./absence.ts";
 import { type Contact, type Count, countAbsence, downBrokers, type Testimony } from "./count-absence.ts";
-import { describeAbsence, shownAbsences } from "./describe-absence.ts";
+import { describeAbsence } from "./describe-absence.ts";
 import { cancelled, noAnswer, stranded, strandedVote } from "./obstacles.ts";
 import { planRebuild, planRebuiltVoters, type RebuildPlan } from "./plan-rebuild.ts";
 
@@ -156,9 +155,8 @@ export class RebuildJob {
   }
 
   async #check(): Promise<void> {
-    const { view, delayMs } = this.#options;
+    const { delayMs } = this.#options;
     this.#leader.check();
-    if (!supports(view, features.rebuild)) return this.#log(shownAbsences(view, [], delayMs));
     const situation = this.#situation();
     const counts = await this.#count();
     const due = [...counts].flatMap(([nodeId, count]) => (isDue({ ...count, delayMs }) ? nodeId : []));

@@ -39,11 +39,6 @@ interface LogWriterOptions {
    */
   readonly markDeferred: (isDeferred: boolean) => Promise<void>;
   /**
-   * Raises the data folder to format 2. Called before the log writes its first frame of version 2, which release 0.1.0
-   * would treat as damage.
-   */
-  readonly raiseDataFormat: () => Promise<void>;
-  /**
    * Called when more entries are synced, with the position of the last one. With `flush: interval`, called when the
    * entries are written.
    */
@@ -76,9 +71,6 @@ export class LogWriter {
   #isFlushDue = false;
   #flushTimer: Timer | undefined;
   #isDeferred = false;
-  /** Whether the data folder must get format 2 before the next write, because frames of version 2 were appended. */
-  #isDataFormatDue = false;
-  #isDataFormatRaised = false;
   #isBusy = false;
   #isWoken = false;
   #failure: Error | undefined;
@@ -137,14 +129,6 @@ export class LogWriter {
       this.#isWoken = false;
       this.#continue();
     });
-  }
-
-  /**
-   * Ensures that the data folder has format 2 before the next write. Called before `wake` when a frame of version 2 was
-   * appended.
-   */
-  appendedVersion2(): void {
-    this.#isDataFormatDue = !this.#isDataFormatRaised;
   }
 
   /**
@@ -260,7 +244,6 @@ export class LogWriter {
     else if (this.#cut !== undefined && !hasJournaled) this.#run(this.#cutFiles(this.#cut));
     else if (this.#cut !== undefined) this.#writeNext();
     else if (this.#exclusive !== undefined) this.#run(this.#exclusive.run());
-    else if (hasNew && this.#isDataFormatDue) this.#run(this.#raiseDataFormat());
     else if (hasNew && settings().flush === "interval" && !this.#isDeferred) this.#run(this.#markDeferred(true));
     else if (isDeferralOver) this.#run(this.#markDeferred(false));
     else if (hasNew && !isIdleAwaited && this.#writeToJournal()) return;
@@ -281,12 +264,6 @@ export class LogWriter {
     if (error !== undefined) this.fail(error);
     if (this.#failure === undefined) this.#continue();
     else for (const resolve of this.#quietWaiters.splice(0)) resolve();
-  }
-
-  async #raiseDataFormat(): Promise<void> {
-    await this.#options.raiseDataFormat();
-    this.#isDataFormatRaised = true;
-    this.#isDataFormatDue = false;
   }
 
   async #markDeferred(isDeferred: boolean): Promise<void> {

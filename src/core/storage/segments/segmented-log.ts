@@ -59,11 +59,6 @@ export interface SegmentedLogOptions {
   readonly isNew: boolean;
   /** The id of the machine's current boot; empty if unknown. Only used with `flush: interval`. */
   readonly bootId: string;
-  /**
-   * Raises the data folder to format 2. Called before the log writes its first frame of version 2, which release 0.1.0
-   * would treat as damage.
-   */
-  readonly raiseDataFormat: () => Promise<void>;
   /** The saved end of the log, by which recovery can detect that the log was cut off. */
   readonly endNote?: EndNote | undefined;
   /**
@@ -94,7 +89,7 @@ export class SegmentedLog implements Log {
   #syncedIndex: LogIndex;
 
   constructor(options: SegmentedLogOptions, { state, durable, doubt, isCheckpointed, voidThrough }: RecoveredLog) {
-    const { files, folder, clock, syncSeconds, openSegments, journal, endNote, raiseDataFormat, callbacks } = options;
+    const { files, folder, clock, syncSeconds, openSegments, journal, endNote, callbacks } = options;
     this.#options = options;
     this.#settings = options.settings;
     this.#state = state;
@@ -121,7 +116,6 @@ export class SegmentedLog implements Log {
         journal && ((due) => new LogInJournal({ ...journal, window, index: durable.index, voidThrough, due, small })),
       endNote,
       markDeferred: (isDeferred) => this.#markDeferred(isDeferred),
-      raiseDataFormat,
       onSynced: (last) => this.#synced(last),
       onFailed: (error) => this.#failed(error),
     });
@@ -210,7 +204,6 @@ export class SegmentedLog implements Log {
     for (const frame of frames) {
       this.#state.append(frame, frameBytes(frame), this.#settings, now);
       this.#window.push(frame);
-      if (frame.version === 2) this.#writer.appendedVersion2();
     }
     this.#writer.wake();
   }

@@ -20,8 +20,7 @@ import type { BrokerSteps, ForcedReplica } from "./broker-steps.ts";
 export async function applySteps(disk: Disk, files: Files, steps: BrokerSteps): Promise<void> {
   const { folder } = disk;
   await savePendingRecovery(folder.store, steps);
-  if (steps.featureLevel >= 2) await folder.raiseFormat(2);
-  for (const replica of steps.forced) await force(disk, replica, steps.featureLevel);
+  for (const replica of steps.forced) await force(disk, replica);
   for (const record of steps.unused) await moveAway(disk, files, record);
   await restartMetadata(disk, steps);
   const { marks } = disk.stamps;
@@ -41,10 +40,10 @@ export async function applySteps(disk: Disk, files: Files, steps: BrokerSteps): 
  * Appends the new configuration as an entry of a new term. The replica commits it, and all entries before it, when it
  * has elected itself.
  */
-async function force(disk: Disk, replica: ForcedReplica, featureLevel: number): Promise<void> {
+async function force(disk: Disk, replica: ForcedReplica): Promise<void> {
   const { replicaSetId, last, term, configuration, skipped = [] } = replica;
   const index = indexPlus(last.index, 1);
-  const frameOptions = { featureLevel: () => featureLevel, time: disk.time };
+  const frameOptions = { time: disk.time };
   await disk.folder.store.saveHardState(replicaSetId, { term, votedFor: null });
   await withLog(disk, replica, async (log) => {
     if (log.termAt(index) !== term) {

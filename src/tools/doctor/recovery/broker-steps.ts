@@ -23,7 +23,6 @@ export interface ForcedReplica extends ReplicaRecord {
 
 export interface BrokerSteps extends PendingRecovery {
   readonly membership: ClusterMembership;
-  readonly featureLevel: number;
   readonly forced: readonly ForcedReplica[];
   /** The replicas that the recovered cluster does not use. Their logs are moved to another folder. */
   readonly unused: readonly ReplicaRecord[];
@@ -69,7 +68,6 @@ export function stepsOf(plan: RecoveryPlan, self: NodeId): BrokerSteps {
       incarnation: own.broker.incarnation,
       metadataReplicaId: own.metadataReplicaId,
     },
-    featureLevel: after.sections.featureLevel.level,
     forced,
     unused: own.copies.filter(isUnused).map(({ replicaSetId, replicaId }) => ({ replicaSetId, replicaId })),
     metadata: { ...metadataStart, state: after.snapshot().toString() },

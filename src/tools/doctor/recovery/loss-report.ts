@@ -51,10 +51,6 @@ export interface LossReport {
     readonly sourceNodeId: number | undefined;
     readonly lastEntryMs: number | undefined;
   };
-  /**
-   * The feature level of the recovered cluster. It is lower than before if a raise was in the lost end of the metadata.
-   */
-  readonly featureLevel: number;
   readonly partitions: readonly PartitionReport[];
   /** Consumer groups that were created in the lost end of the metadata. Their offsets are deleted. */
   readonly forgottenGroups: readonly string[];
@@ -108,7 +104,6 @@ export function lossReport(plan: RecoveryPlan): LossReport {
       sourceNodeId: verdict.source?.nodeId,
       lastEntryMs: verdict.source?.log.lastAcceptedMs || undefined,
     },
-    featureLevel: before.sections.featureLevel.level,
     partitions: partitions.map((partition) => partitionReport(partition, (name) => groups.all.has(name))),
     forgottenGroups: [...new Set(newGroups.map(({ name }) => name))].filter((name) => !groups.all.has(name)),
     kafkaOffsetsBeyondEnd: kafkaOffsetsBeyondEnd(partitions),

@@ -1,5 +1,4 @@
 /** Computes the sections of the cluster metadata that a recovery changes, except for the topics. Pure. */
-import { features, supports } from "../../../base/feature-level.ts";
 import type { NodeId, ReplicaId } from "../../../base/ids.ts";
 import { limits } from "../../../base/limits.ts";
 import { lostIncarnation } from "../../../core/cluster/lost-broker.ts";
@@ -72,7 +71,7 @@ export function recoveredBrokers(
  * never commit an offset.
  */
 export function advancedCounters(
-  { producers, groups, queues, featureLevel }: MetadataSections,
+  { producers, groups, queues }: MetadataSections,
   facts: readonly PartitionFacts[],
 ): object {
   const [nextId = 1, named = []] = producers.save().producers ?? [];
@@ -93,8 +92,6 @@ export function advancedCounters(
       first + rows.length,
       rows.map((row, at) => ({ ...row, version: row.version + 1, generation: first + at, owners: [] })),
     ],
-    ...(supports(featureLevel.level, features.queues) && {
-      queues: { ...known, nextId: known.nextId + COUNTER_JUMP, version: known.version + COUNTER_JUMP },
-    }),
+    queues: { ...known, nextId: known.nextId + COUNTER_JUMP, version: known.version + COUNTER_JUMP },
   };
 }

@@ -9,13 +9,12 @@ const HOUR_MS = 3_600_000;
 for (const origin of ["the first release", "a clock that was ahead"]) {
   test(`passes do not renew the age of records from ${origin}`, async () => {
     const cluster = await CompactedCluster.start({ cleanup: "compact-delete", retentionMs: 16 * HOUR_MS });
-    const { featureLevelOf } = cluster.replicas;
     const aheadMs = origin === "the first release" ? 0 : 1_000 * HOUR_MS;
-    if (aheadMs === 0) cluster.replicas.featureLevelOf = () => 1;
+    cluster.replicas.datesEntries = aheadMs > 0;
     await cluster.wait(aheadMs);
     for (const key of ["a", "b", "c"]) await cluster.write(`${key}=old`);
     await cluster.wait(-aheadMs);
-    cluster.replicas.featureLevelOf = featureLevelOf;
+    cluster.replicas.datesEntries = true;
     await cluster.compact();
     const chunks = findState(cluster.leader, ChunkDirectory)?.chunks.length;
     for (let hour = 0; hour < 20; hour++) {

@@ -64,7 +64,6 @@ export class CompactedCluster {
   #leader: LocalReplica | undefined;
 
   private constructor() {
-    this.replicas.featureLevelOf = () => NEWEST_FEATURE_LEVEL;
     this.#view.featureLevel = NEWEST_FEATURE_LEVEL;
     this.dataPlane = new LocalDataPlane({
       scheduler: new Scheduler(this.clock),

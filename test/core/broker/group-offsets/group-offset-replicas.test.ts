@@ -43,7 +43,6 @@ class Brokers {
         folder: "/data/logs",
         store,
         cacheBytes: MIB,
-        raiseDataFormat: async () => undefined,
       });
     });
   }

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../../src/base/feature-level.ts";
 import { type NodeId, nodeId, replicaId, replicaSetId } from "../../../../src/base/ids.ts";
 import { silentLogger } from "../../../../src/base/ports.ts";
 import { topicNotFound } from "../../../../src/base/refusals.ts";
@@ -43,7 +42,6 @@ class Scene {
           return scene.controller;
         },
         ready: true,
-        featureLevel: features.operations.level,
         brokers: () => [...this.#brokers.values()],
         isAlive: (id) => !this.down.has(id),
         topics: () => [{ name: "t", topicId: this.topicId, assignments: [this.partition] } as unknown as TopicInfo],
@@ -87,9 +85,9 @@ class Scene {
     this.partition = isMoving ? { ...still, move: { target: [TWO], joining: [], leaving: [] } } : still;
   }
 
-  join(id: NodeId, featureLevel = features.operations.level): void {
+  join(id: NodeId, { isNewcomer } = { isNewcomer: true }): void {
     this.#brokers.set(id, { nodeId: id } as BrokerInfo);
-    this.notes.joined(id, featureLevel);
+    if (isNewcomer) this.notes.newcomers.add(id);
     this.changed();
   }
 
@@ -175,7 +173,7 @@ test("a share is planned again if a topic is deleted and created again during th
 
 test("nothing moves to a broker that joined before the upgrade, or while the setting was off", async () => {
   const scene = new Scene();
-  scene.join(TWO, features.operations.level - 1);
+  scene.join(TWO, { isNewcomer: false });
   assert.deepEqual(scene.notes.save(), {});
   const off = scene.balancer(ONE, { newBrokers: false });
   scene.join(THREE);
@@ -195,7 +193,7 @@ async function measure(balancer: AutoBalancer, times: number, ...percents: numbe
 
 test("a disk above the limit is relieved once, down to 5 points below it, if another disk has room", async () => {
   const scene = new Scene();
-  scene.join(TWO, 1);
+  scene.join(TWO, { isNewcomer: false });
   await measure(scene.balancer(ONE, { fullDisks: false }), 3, 90, 10);
   const balancer = scene.balancer();
   await measure(balancer, 3, 84, 10);
@@ -208,7 +206,7 @@ test("a disk above the limit is relieved once, down to 5 points below it, if ano
 
 test("a cancelled relief starts again only after the disk has had room", async () => {
   const scene = new Scene();
-  scene.join(TWO, 1);
+  scene.join(TWO, { isNewcomer: false });
   const balancer = scene.balancer();
   scene.note({ declineReliefs: [ONE] });
   await measure(balancer, 3, 90, 10);
@@ -220,7 +218,7 @@ test("a cancelled relief starts again only after the disk has had room", async (
 
 test("a move that waits for a broker that is down does not hold up the relief of a disk", async () => {
   const scene = new Scene();
-  for (const id of [TWO, THREE]) scene.join(id, 1);
+  for (const id of [TWO, THREE]) scene.join(id, { isNewcomer: false });
   scene.setMoving(true);
   scene.down.add(TWO);
   await measure(scene.balancer(), 2, 90, 10, 10);
@@ -229,7 +227,7 @@ test("a move that waits for a broker that is down does not hold up the relief of
 
 test("a move that waits for a broker whose disk is full does not hold up the relief of a disk", async () => {
   const scene = new Scene();
-  for (const id of [TWO, THREE]) scene.join(id, 1);
+  for (const id of [TWO, THREE]) scene.join(id, { isNewcomer: false });
   scene.setMoving(true);
   const balancer = scene.balancer();
   const reliefsAfter = async (refusing: NodeId): Promise<boolean[]> => {
@@ -244,7 +242,7 @@ test("a move that waits for a broker whose disk is full does not hold up the rel
 
 test("a disk that cannot be relieved is planned again only after a pause, which does not hold up another disk", async () => {
   const scene = new Scene();
-  for (const id of [TWO, THREE]) scene.join(id, 1);
+  for (const id of [TWO, THREE]) scene.join(id, { isNewcomer: false });
   const balancer = scene.balancer();
   scene.findsMoves = false;
   await measure(balancer, 5, 10, 10, 90);

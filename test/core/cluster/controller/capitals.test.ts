@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkRuleNamesAtLevel, isRuleName } from "../../../../src/base/access/rule-names.ts";
-import { features } from "../../../../src/base/feature-level.ts";
+import { isRuleName } from "../../../../src/base/access/rule-names.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import { founding, node } from "../examples.ts";
 import { clusterOfThree } from "../fake-cluster.ts";
 import { change } from "../group-examples.ts";
@@ -22,46 +22,33 @@ const withDeadLetters = {
 } as const;
 
 test("topics whose names differ only in case are different topics", async () => {
-  const controller = await controllerAt(features.kafka.level);
+  const controller = await controllerAt(NEWEST_FEATURE_LEVEL);
   assert.equal((await controller.createTopic({ name: "Orders" })).name, "Orders");
   await controller.changeQueues(withDeadLetters);
 });
 
-test("below the level of Kafka, no topic name with capitals enters the metadata", async () => {
-  const controller = await controllerAt(features.operations.level);
-  await assert.rejects(controller.createTopic({ name: "Orders" }), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+test("a command from level 6 with capitals in its dead-letter topic is still refused", async () => {
+  const controller = await controllerAt(6);
   await assert.rejects(controller.changeQueues(withDeadLetters), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
 });
 
-test("a rule names groups and producers by any text, from the level of Kafka on", () => {
+test("a rule names groups and producers by any text", () => {
   for (const name of ["My Group/1", "größe:*", "*"])
     assert.ok(isRuleName("group", name) && isRuleName("producer", name), name);
   for (const name of ["", "a\nb", "a*b", "**", "\ud800", "ä".repeat(125)]) assert.ok(!isRuleName("group", name), name);
   assert.deepEqual([isRuleName("topic", "Orders-*"), isRuleName("topic", "my orders")], [true, false]);
-  const rule = { principal: "user:*", deny: false, operation: "read", resource: "group", name: "Billing" } as const;
-  checkRuleNamesAtLevel([rule], features.kafka.level);
-  checkRuleNamesAtLevel([{ ...rule, name: "billing.*" }], features.operations.level);
-  assert.throws(() => checkRuleNamesAtLevel([rule], features.operations.level), {
-    reason: "FEATURE_LEVEL_UNSUPPORTED",
-  });
 });
 
-test("a queue group may have capitals only from the level of RocketMQ on", async () => {
+test("a queue group may have capitals", async () => {
   const command = { ...withDeadLetters, name: "Mail", settings: {} };
-  await assert.rejects((await controllerAt(features.rocketmq.level - 1)).changeQueues(command), {
-    reason: "FEATURE_LEVEL_UNSUPPORTED",
-  });
-  const controller = await controllerAt(features.rocketmq.level);
+  const controller = await controllerAt(NEWEST_FEATURE_LEVEL);
   assert.notEqual(
     (await controller.changeQueues(command)).id,
     (await controller.changeQueues({ ...command, name: "mail" })).id,
   );
 });
 
-test("a consumer group may have capitals only from the level of protocol groups on", async () => {
+test("a consumer group may have capitals", async () => {
   const created = change(undefined, { group: "Billing" });
-  await assert.rejects((await controllerAt(features.protocolGroups.level - 1)).changeGroup(created), {
-    reason: "FEATURE_LEVEL_UNSUPPORTED",
-  });
-  assert.equal((await (await controllerAt(features.protocolGroups.level)).changeGroup(created)).name, "Billing");
+  assert.equal((await (await controllerAt(NEWEST_FEATURE_LEVEL)).changeGroup(created)).name, "Billing");
 });

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.ts";
 import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import { METADATA_REPLICA_SET, replicaId } from "../../../../src/base/ids.ts";
-import { checkTopicSettings, settingsAtLevel } from "../../../../src/core/cluster/controller/check-topic-settings.ts";
+import { checkTopicSettings } from "../../../../src/core/cluster/controller/check-topic-settings.ts";
 import type { TopicRequest } from "../../../../src/core/cluster/view.ts";
 import { EntryKind } from "../../../../src/core/replica/replica-ports.ts";
 import { broker, founding, id, node, settings } from "../examples.ts";
@@ -83,20 +83,6 @@ test("unknown settings are refused, and zero where it has no meaning", () => {
   assert.throws(() => checkTopicSettings({ retentoinMs: 1 } as object));
   assert.throws(() => checkTopicSettings({ flushIntervalMs: 0 }));
   checkTopicSettings({ retentionMs: 0, retentionBytes: 0, segmentAgeMs: 0 });
-});
-
-test("below feature level 6, compaction is refused, and no command contains its settings", () => {
-  assert.throws(() => checkTopicSettings({ cleanup: "compress" } as object), { reason: "INVALID_SETTING" });
-  for (const change of [{ cleanup: "compact" }, { compactionLagMs: 0 }, { tombstoneRetentionMs: 1_000 }] as const) {
-    assert.throws(() => settingsAtLevel(change, 5), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
-    assert.deepEqual(settingsAtLevel(change, 6), change);
-  }
-  assert.deepEqual(settingsAtLevel({ cleanup: "delete", retentionMs: 0 }, 5), { retentionMs: 0 });
-});
-
-test("below feature level 9, a topic cannot ask for large records", () => {
-  assert.throws(() => settingsAtLevel({ recordBytesMax: 4_000_000 }, 8), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
-  assert.deepEqual(settingsAtLevel({ recordBytesMax: 4_000_000 }, 9), { recordBytesMax: 4_000_000 });
 });
 
 test("creating an existing topic is refused, with a detail that tells whether it has the requested settings", async () => {

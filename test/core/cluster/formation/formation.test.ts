@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import {
   encodeClusterMembership,
   encodeFoundingRecord,
@@ -364,7 +365,7 @@ test("after any crashes and at most one lost disk, all brokers are in one cluste
 
 test("founders with join addresses found a cluster only if none answers there", () => {
   const peers = [1, 2].map((id) => ({ nodeId: node(id), peerAddress: `host${id}:9801` }));
-  const answer = { featureLevel: 1, founders: "1@host1:9801,2@host2:9801" };
+  const answer = { featureLevel: NEWEST_FEATURE_LEVEL, founders: "1@host1:9801,2@host2:9801" };
   const other: Probed = {
     nodeId: node(2),
     peerAddress: "host2:9801",

@@ -1,7 +1,7 @@
 /** The addresses of listeners on their way from a broker into the metadata. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import { METADATA_REPLICA_SET } from "../../../../src/base/ids.ts";
 import { limits } from "../../../../src/base/limits.ts";
 import { silentLogger } from "../../../../src/base/ports.ts";
@@ -22,8 +22,8 @@ async function clusterAt(featureLevel: number) {
   return { cluster, one, two };
 }
 
-test("the address of a listener other than Kafka's is stored when the cluster reaches its feature level, and until then nothing is retried", async () => {
-  const { cluster, one, two } = await clusterAt(features.listeners.level - 1);
+test("the addresses of all listeners are stored, and then nothing is retried", async () => {
+  const { cluster, one, two } = await clusterAt(NEWEST_FEATURE_LEVEL);
   const registration = new Registration({
     self: { ...broker(2), listeners },
     view: two.view,
@@ -34,20 +34,21 @@ test("the address of a listener other than Kafka's is stored when the cluster re
     logger: silentLogger,
   });
   await cluster.clock.advance(60_000);
-  assert.deepEqual([one.view.broker(node(2))?.listeners, cluster.clock.timers], [{ kafka: "two:9092" }, 0]);
-  await one.controller.raiseFeatureLevel();
-  await cluster.clock.advance(60_000);
   assert.deepEqual([one.view.broker(node(2))?.listeners, cluster.clock.timers], [listeners, 0]);
   registration.stop();
 });
 
-test("the command that registers a broker has the Kafka address in the field that earlier releases read", async () => {
-  const { cluster, one } = await clusterAt(features.kafka.level);
+test("the command that registers a broker has the Kafka address in a field of its own", async () => {
+  const { cluster, one } = await clusterAt(NEWEST_FEATURE_LEVEL);
   await one.controller.registerBroker({ ...broker(2), listeners }, NEWEST_FEATURE_LEVEL);
   const command = decodeCommand(
     cluster.sets.get(METADATA_REPLICA_SET)?.frames.at(-1)?.body ?? assert.fail("nothing was proposed"),
   );
-  assert.deepEqual("broker" in command && command.broker, { ...broker(2), kafkaAddress: "two:9092" });
+  assert.deepEqual("broker" in command && command.broker, {
+    ...broker(2),
+    kafkaAddress: "two:9092",
+    listeners: { pigeon: "two:7070" },
+  });
 });
 
 test("a snapshot of an earlier release is read, and written again unchanged", () => {
@@ -67,7 +68,7 @@ test("a snapshot of an earlier release is read, and written again unchanged", ()
   assert.deepEqual(section.save(), saved);
 });
 
-test("a message between brokers has the Kafka address in the field that earlier releases read, and the others beside it", () => {
+test("a message between brokers has the Kafka address in a field of its own, and the others beside it", () => {
   const { requestSerialize, requestDeserialize } = peerService.RegisterBroker;
   for (const info of [broker(2), { ...broker(2), listeners }]) {
     const received = requestDeserialize(requestSerialize({ broker: brokerMessage(info, NEWEST_FEATURE_LEVEL) })).broker;
@@ -77,7 +78,7 @@ test("a message between brokers has the Kafka address in the field that earlier 
 });
 
 test("the controller refuses too many listeners, and wrong names and addresses", async () => {
-  const { one } = await clusterAt(features.listeners.level);
+  const { one } = await clusterAt(NEWEST_FEATURE_LEVEL);
   const many = Object.fromEntries(
     Array.from({ length: limits.listenersPerBroker + 1 }, (_, at) => [`p${at}`, "two:1"]),
   );

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import { METADATA_REPLICA_SET } from "../../../../src/base/ids.ts";
 import { silentLogger } from "../../../../src/base/ports.ts";
 import { Registration } from "../../../../src/core/cluster/formation/registration.ts";
@@ -71,8 +71,8 @@ test("a broker without a controller registers through another broker until its m
   registration.stop();
 });
 
-test("the Kafka address of a broker is stored when the cluster reaches its feature level, and removed when the broker has none", async () => {
-  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: features.kafka.level - 1 });
+test("the Kafka address of a broker is stored, and removed when the broker has none", async () => {
+  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: NEWEST_FEATURE_LEVEL });
   const [one, two] = [cluster.brokers.get(node(1)), cluster.brokers.get(node(2))];
   assert.ok(one && two);
   const registrationOf = (self: BrokerInfo): Registration =>
@@ -87,11 +87,6 @@ test("the Kafka address of a broker is stored when the cluster reaches its featu
     });
   const withKafka = registrationOf({ ...broker(2), address: "moved:9701", listeners: { kafka: "moved:9092" } });
   await cluster.clock.until(() => one.view.broker(node(2))?.address === "moved:9701");
-  await cluster.clock.advance(60_000);
-  assert.equal(one.view.broker(node(2))?.listeners?.["kafka"], undefined);
-  assert.equal(cluster.clock.timers, 0);
-
-  await one.controller.raiseFeatureLevel();
   await cluster.clock.until(() => two.view.broker(node(2))?.listeners?.["kafka"] === "moved:9092");
   withKafka.stop();
 
@@ -100,18 +95,12 @@ test("the Kafka address of a broker is stored when the cluster reaches its featu
   without.stop();
 });
 
-test("below the feature level of machines, a new broker with a machine is refused, and the machine of a known one is stored later", async () => {
-  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: features.machines.level - 1 });
+test("the machine of a broker is stored, and removed when the broker has none", async () => {
+  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: NEWEST_FEATURE_LEVEL });
   const one = cluster.brokers.get(node(1));
   assert.ok(one);
   const register = (info: BrokerInfo) => one.controller.registerBroker(info, NEWEST_FEATURE_LEVEL);
-  await assert.rejects(register({ ...broker(1001), machine: "big" }), {
-    reason: "FEATURE_LEVEL_UNSUPPORTED",
-    message: /quire cluster upgrade/,
-  });
   const self = { ...broker(1), machine: "big" };
-  await register(self);
-  assert.equal(one.view.broker(node(1))?.machine, undefined);
 
   const unused = {
     registerElsewhere: () => assert.fail("this broker knows a controller"),
@@ -125,7 +114,6 @@ test("below the feature level of machines, a new broker with a machine is refuse
     clock: cluster.clock,
     logger: silentLogger,
   });
-  await one.controller.raiseFeatureLevel();
   await cluster.clock.until(() => one.view.broker(node(1))?.machine === "big");
   registration.stop();
   await register(broker(1));

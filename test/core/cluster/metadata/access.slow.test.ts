@@ -4,7 +4,6 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { AccessRule, Quota } from "../../../../src/base/access/access.ts";
 import { features } from "../../../../src/base/feature-level.ts";
-import { METADATA_REPLICA_SET } from "../../../../src/base/ids.ts";
 import { accessLimits } from "../../../../src/base/limits.ts";
 import { secretBytes } from "../../../../src/base/system-ports.ts";
 import type { AccessCommand, CreateToken, PasswordVerifiers } from "../../../../src/core/cluster/access-info.ts";
@@ -187,29 +186,10 @@ test("10,000 users with a password, a role and a token, and 10,000 rules take le
   assert.equal(restored.sections.access.users.all.size, 10_000);
 });
 
-test("below feature level 5 the controller writes no command, and after the upgrade all brokers apply it", async () => {
-  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: features.transactions.level });
-  const { controller } = cluster.brokers.get(node(1)) ?? assert.fail();
-  const { frames } = cluster.set(METADATA_REPLICA_SET);
-  const length = frames.length;
-  const error = await refusal("FEATURE_LEVEL_UNSUPPORTED", () =>
-    controller.changeAccess({ kind: "set-user", user: "alice" }),
-  );
-  assert.match(error.message, /need feature level 5, and the cluster has level 4; .* quire cluster upgrade/);
-  assert.equal(frames.length, length);
-
-  await controller.raiseFeatureLevel();
-  await controller.changeAccess({ kind: "set-user", user: "alice", roles: ["staff"] });
-  for (const { view } of cluster.brokers.values()) assert.deepEqual(view.access.rolesOf("alice"), ["staff"]);
-});
-
-test("notes need feature level 10, and each stays until a command names it", async () => {
+test("each note stays until a command names it", async () => {
   const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: features.userNotes.level - 1 });
   const { controller } = cluster.brokers.get(node(1)) ?? assert.fail();
   const alice = { kind: "set-user", user: "alice" } as const;
-  await refusal("FEATURE_LEVEL_UNSUPPORTED", () => controller.changeAccess({ ...alice, notes: { a: "1" } }));
-
-  await controller.raiseFeatureLevel();
   for (const change of [{ notes: { a: "1", b: "2" } }, { roles: ["staff"] }, { notes: { a: null } }])
     await controller.changeAccess({ ...alice, ...change });
   for (const { view } of cluster.brokers.values()) assert.deepEqual(view.access.user("alice")?.notes, { b: "2" });

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.ts";
-import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { FEATURE_LEVEL_MIN, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import { METADATA_REPLICA_SET } from "../../../../src/base/ids.ts";
+import { checkFeatureLevelSupport } from "../../../../src/core/cluster/controller/brokers-admin.ts";
 import {
   decodeFoundingRecord,
   encodeFoundingRecord,
-  makeFoundingRecord,
 } from "../../../../src/core/cluster/formation/cluster-membership.ts";
 import { decodeCommand, encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.ts";
 import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.ts";
@@ -38,46 +38,25 @@ function raisedState(): MetadataState {
   return state;
 }
 
-test("at level 1 the founding record, commands and snapshots are byte for byte those of the first release", () => {
+test("the commands and the snapshot of the first release give the same state", () => {
   const record = decodeFoundingRecord(Buffer.from(releasedFoundingRecord));
-  const state = new MetadataState(record);
-  for (const command of releasedCommands) {
-    state.apply(decodeCommand(Buffer.from(command)));
-    assert.equal(
-      encodeCommand(decodeCommand(Buffer.from(command)), state.sections.featureLevel.level).toString(),
-      command,
-    );
-  }
-  assert.equal(state.sections.featureLevel.level, OLDEST_FEATURE_LEVEL);
-  assert.equal(state.snapshot().toString(), releasedSnapshot);
+  const replayed = new MetadataState(record);
+  for (const command of releasedCommands) replayed.apply(decodeCommand(Buffer.from(command)));
   const restored = new MetadataState(record);
   restored.restore(Buffer.from(releasedSnapshot));
-  assert.equal(restored.snapshot().toString(), releasedSnapshot);
-  const brokers = record.founders.map(({ replicaId: _, ...founder }) => founder);
-  assert.equal(
-    encodeFoundingRecord(makeFoundingRecord("cluster-1", record.peerList, brokers)).toString(),
-    releasedFoundingRecord,
-  );
+  const expected = { ...JSON.parse(releasedSnapshot), version: 2, featureLevel: OLDEST_FEATURE_LEVEL };
+  for (const state of [replayed, restored]) assert.deepEqual(JSON.parse(state.snapshot().toString()), expected);
 });
 
-test("a cluster begins at the smallest level that its founders support", async () => {
-  for (const [supported, expected] of [
-    [NEWEST_FEATURE_LEVEL, NEWEST_FEATURE_LEVEL],
-    [OLDEST_FEATURE_LEVEL, undefined],
-  ] as const) {
-    const founders = new Founders(1, 2, 3);
-    founders.at(2).featureLevel = supported;
-    await founders.startAll();
-    await founders.clock.until(() => founders.formed);
-    for (const { membership } of founders.all.values()) {
-      assert.ok(membership);
-      assert.equal(membership.founding.featureLevel, expected);
-      assert.equal(
-        new MetadataState(membership.founding).sections.featureLevel.level,
-        expected ?? OLDEST_FEATURE_LEVEL,
-      );
-    }
-  }
+test("no cluster is founded while a founder runs a release that is too old", async () => {
+  const founders = new Founders(1, 2, 3);
+  founders.at(2).featureLevel = FEATURE_LEVEL_MIN - 1;
+  await founders.startAll();
+  await founders.clock.advance(10_000);
+  for (const { membership } of founders.all.values()) assert.equal(membership, undefined);
+  founders.at(2).featureLevel = NEWEST_FEATURE_LEVEL;
+  await founders.clock.until(() => founders.formed);
+  assert.equal(founders.at(1).membership?.founding.featureLevel, NEWEST_FEATURE_LEVEL);
 });
 
 test("a broker refuses a founding record, a command and a snapshot of a newer level, and asks for its upgrade", () => {
@@ -108,7 +87,6 @@ test("the level of a snapshot is restored, whether it was taken before the raise
   state.restore(after);
   assert.equal(state.sections.featureLevel.level, NEWEST_FEATURE_LEVEL);
   assert.deepEqual(state.snapshot(), after);
-  assert.match(after.toString(), /^\{"version":2,/, "the first release refuses the snapshot by its version");
 });
 
 test("a raise that was proposed twice changes nothing the second time, and a lower level is ignored", () => {
@@ -135,7 +113,7 @@ test("of a registration and a raise at the same time, the one that is applied se
   assert.ok(raised.sections.brokers.all.has(node(4)));
 });
 
-test("the controller raises the level once every broker supports it, and all brokers apply it", async () => {
+test("the controller raises the level, and all brokers apply it", async () => {
   const cluster = await clusterOfThree(founding(1, 2, 3));
   assert.equal(await at(cluster, 1).controller.raiseFeatureLevel(), NEWEST_FEATURE_LEVEL);
   for (const { view } of cluster.brokers.values()) assert.equal(view.featureLevel, NEWEST_FEATURE_LEVEL);
@@ -147,7 +125,7 @@ test("the controller raises the level once every broker supports it, and all bro
   assert.match(frames.at(-1)?.body.toString() ?? "", /"version":2\}$/);
 });
 
-test("a raise names each broker that is not connected and each that is too old", async () => {
+test("the check before an upgrade names each broker that is not connected and each that is too old", async () => {
   const cluster = await clusterOfThree(founding(1, 2, 3));
   cluster.featureLevels.set(node(2), OLDEST_FEATURE_LEVEL);
   const { incarnation, replicas } = await cluster.stop(node(2));
@@ -156,17 +134,19 @@ test("a raise names each broker that is not connected and each that is too old",
     replicas,
   });
   await cluster.stop(node(3));
-  await assert.rejects(at(cluster, 1).controller.raiseFeatureLevel(), (error) => {
-    assert.ok(error instanceof QuireError);
-    assert.equal(error.reason, "FEATURE_LEVEL_UNSUPPORTED");
-    assert.match(
-      error.message,
-      /broker 2 at host2:9801 supports only level 1, broker 3 at host3:9801 is not connected; upgrade and start these brokers/,
-    );
-    assert.deepEqual(error.details, { featureLevel: NEWEST_FEATURE_LEVEL, brokers: "2,3" });
-    return true;
-  });
-  assert.equal(at(cluster, 1).view.featureLevel, OLDEST_FEATURE_LEVEL);
+  assert.throws(
+    () => checkFeatureLevelSupport(at(cluster, 1).view, NEWEST_FEATURE_LEVEL),
+    (error) => {
+      assert.ok(error instanceof QuireError);
+      assert.equal(error.reason, "FEATURE_LEVEL_UNSUPPORTED");
+      assert.match(
+        error.message,
+        /broker 2 at host2:9801 supports only level 1, broker 3 at host3:9801 is not connected; upgrade and start these brokers/,
+      );
+      assert.deepEqual(error.details, { featureLevel: NEWEST_FEATURE_LEVEL, brokers: "2,3" });
+      return true;
+    },
+  );
 });
 
 test("only the controller raises the level", async () => {
@@ -187,7 +167,7 @@ test("a raise whose controller dies has an unknown outcome, and the next control
   assert.equal(back.view.featureLevel, NEWEST_FEATURE_LEVEL);
 });
 
-test("a raise that never reached another broker is lost with its controller, and the level stays", async () => {
+test("a raise that never reached another broker is lost with its controller, and the next one needs only a quorum", async () => {
   const cluster = await clusterOfThree(founding(1, 2, 3));
   const controller = at(cluster, 1);
   const raise = controller.controller.raiseFeatureLevel();
@@ -196,10 +176,7 @@ test("a raise that never reached another broker is lost with its controller, and
   await assert.rejects(raise, refusal("WRITE_OUTCOME_UNKNOWN"));
   await cluster.elect(METADATA_REPLICA_SET, node(2));
   assert.equal(at(cluster, 2).view.featureLevel, OLDEST_FEATURE_LEVEL);
-  await assert.rejects(
-    at(cluster, 2).controller.raiseFeatureLevel(),
-    refusal("FEATURE_LEVEL_UNSUPPORTED", /broker 1 at host1:9801 is not connected/),
-  );
+  assert.equal(await at(cluster, 2).controller.raiseFeatureLevel(), FEATURE_LEVEL_MIN);
 });
 
 test("a broker below the cluster's level cannot register, whether it is new or known", async () => {

@@ -5,7 +5,6 @@ import type { NodeId } from "../../../../src/base/ids.ts";
 import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.ts";
 import type { Absence } from "../../../../src/core/cluster/rebuild/absence.ts";
 import { countAbsence } from "../../../../src/core/cluster/rebuild/count-absence.ts";
-import { describeAbsence, shownAbsences } from "../../../../src/core/cluster/rebuild/describe-absence.ts";
 import { planRebuild, type RebuildInput } from "../../../../src/core/cluster/rebuild/plan-rebuild.ts";
 import { broker, founding, id, node, spec } from "../examples.ts";
 
@@ -136,11 +135,4 @@ test("a witness's later contact lowers the count, and a silent witness stops it"
   assert.equal(countAbsence(broker(3), { ...evidence, contacts }).countedMs, 70);
   const { countedMs, obstacle } = countAbsence(broker(3), { ...evidence, silent: [node(2)] });
   assert.deepEqual([countedMs, obstacle?.reason], [500, "no-answer"]);
-});
-
-test("below its feature level, a rebuild says that it waits for the upgrade", () => {
-  const view = { brokers: () => [broker(3)], isAlive: () => false, controller: node(1), featureLevel: 10 };
-  const [summary] = shownAbsences(view, [], 1_000).map((absence) => describeAbsence(absence).summary);
-  assert.match(summary ?? "", /needs feature level 11, and the cluster has level 10/);
-  assert.deepEqual(shownAbsences(view, [], 0), []);
 });

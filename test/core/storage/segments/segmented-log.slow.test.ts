@@ -62,7 +62,6 @@ for (const [name, cacheBytes, hasJournal, logBytesMax] of [
     openSegments: new OpenSegments(files, 4),
     isNew: true,
     bootId: "",
-    raiseDataFormat: async () => undefined,
   };
   logContract(name, async (callbacks, settings) => {
     let nowMs = 1_000_000;

@@ -28,7 +28,6 @@ const logsOn = (disk: JournalDisk, { isAllowed = true, appendBytesMax = 0 } = {}
     small: { logBytesMax: 4 * KIB, isAllowed: () => isAllowed },
     store: disk.storeOfProcess(),
     cacheBytes: 0,
-    raiseDataFormat: async () => undefined,
   });
 
 const open = (logs: SegmentedLogs, settings = SETTINGS, onFailed = (): void => undefined): Promise<Log> =>

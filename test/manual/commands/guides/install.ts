@@ -1,6 +1,6 @@
 /** The pages that install and upgrade a cluster. */
 import { cpSync } from "node:fs";
-import { releasedVersion } from "../../../support/released-version.ts";
+import { LAST_RELEASE, releasedVersion } from "../../../support/released-version.ts";
 import {
   FIRST,
   fitSettings,
@@ -102,7 +102,7 @@ export const deployment: Guide = {
 };
 
 function formerProgram(): string {
-  const release = releasedVersion("0.4.0");
+  const release = releasedVersion(LAST_RELEASE);
   if (typeof release === "string") throw new Error(release);
   return `node '${release.program}'`;
 }
@@ -110,12 +110,12 @@ function formerProgram(): string {
 export const upgrades: Guide = {
   page: "docs/operate/upgrades.md",
   prepare() {
-    const release = releasedVersion("0.4.0");
+    const release = releasedVersion(LAST_RELEASE);
     return typeof release === "string" && release;
   },
   steps: [
     given(
-      "a broker of 0.4.0 with a record",
+      "a broker of the last release with a record",
       (reader) => launch("the former release", `${formerProgram()} server --http-listen off`, SERVING)(reader),
       UNTIL_COMPLETE,
       "quire topic create orders && echo order-1 | quire produce orders",
@@ -123,7 +123,7 @@ export const upgrades: Guide = {
     interrupt("the former release"),
     given("the broker restarts with the new release", launch("the new release", "quire server", SERVING)),
     run("quire cluster status --wait"),
-    run("quire cluster status", { prints: /quire cluster upgrade/ }),
+    run("quire cluster status"),
     run("quire cluster upgrade", { prints: /feature level/i }),
     check("no upgrade is left", "quire cluster status", /^(?![\s\S]*quire cluster upgrade)/),
     check("the record is kept", "quire consume orders --to-end", /^order-1$/m),

@@ -20,9 +20,8 @@ export interface Site extends Readonly<Record<"grpc" | "amqp" | "mqtt" | "kafka"
 
 interface Kind {
   leave(site: Site): Promise<void>;
-  /** Includes calls for which level 10 has other entries. */
   use(site: Site, round: number): Promise<void>;
-  /** Further such calls, which are made only once. */
+  /** Calls that are made only once. */
   change?(site: Site): Promise<void>;
   /** Uses the state up. `rounds` has the numbers of all rounds that it went through. */
   check(site: Site, rounds: readonly number[]): Promise<void>;
@@ -104,7 +103,6 @@ const jobs: Kind = {
     const queue = quire.topic("mail").queue("mailer");
     await untilQueue(queue, ({ dead, delayed }) => dead === 1 && delayed === 1 + rounds.length);
     assert.equal((await quire.schedules({ topic: "mail" })).map(({ name }) => name).join(), "yearly");
-    // A backup of 0.3.0 lacks the time of the postponed job.
     const ran: string[] = [];
     for (const id of ["postponed", "unique", ...rounds.map(String)]) await queue.promote(id);
     await queue.retryDead("all");

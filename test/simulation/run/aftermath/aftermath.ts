@@ -1,4 +1,3 @@
-import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import type { LocalReplicaManager } from "../../../../src/core/replica/replica-manager.ts";
 import { Violation } from "../../checkers/violation.ts";
 import type { BrokenLink } from "../broken-link.ts";
@@ -8,7 +7,7 @@ import type { FaultInjector } from "../fault-injector.ts";
 import type { FinalReads } from "../final-reads.ts";
 import type { ClusterChanges } from "../operations/cluster-changes.ts";
 import { bringBack, loseBroker } from "../operations/lose-broker.ts";
-import { newestMetadata, whyOperationsUnfinished } from "../operations/unfinished-operations.ts";
+import { whyOperationsUnfinished } from "../operations/unfinished-operations.ts";
 import { isSplitForGood } from "../rollbacks.ts";
 import type { SimBroker } from "../sim-broker.ts";
 import { type Ending, EVERY_BROKER, type Goal, obstacleOf, stillWorking } from "../simulated-protocol.ts";
@@ -69,9 +68,7 @@ export class Aftermath {
   async run(finalReads: FinalReads): Promise<void> {
     const { changes, brokenLink } = this.#parts;
     changes?.faultsEnded();
-    // A rise of the feature level needs every broker, and other features wait for it.
-    if (this.#hasNewestLevel()) this.#lasting.start();
-    else brokenLink.mend();
+    this.#lasting.start();
     const isWhole = !this.#lasting.isOn && !brokenLink.isBroken;
     // Moves and removals need every broker too. If they can, they end while the clients still work.
     let lost = isWhole ? await this.#endOperations() : undefined;
@@ -94,21 +91,13 @@ export class Aftermath {
     return !this.#mustServe || mayHaveHalted(this.#managers()) || isSplitForGood(this.#simulation.brokers);
   }
 
-  #hasNewestLevel(): boolean {
-    const { plan, brokers } = this.#simulation;
-    return plan.firstLevel === undefined || newestMetadata(brokers)?.featureLevel.level === NEWEST_FEATURE_LEVEL;
-  }
-
   /** Waits until all moves and removals are complete, and then tests a rebuild. Returns a broker that is still lost. */
   async #endOperations(): Promise<SimBroker | undefined> {
     const { changes } = this.#parts;
     if (changes === undefined) return undefined;
     const why = (): string | undefined =>
       changes.client.isDone ? whyOperationsUnfinished(this.#simulation.brokers) : "the last operation has not ended";
-    const haveEnded = await this.#reach([
-      ["changes to the cluster end", obstacleOf(why)],
-      ["the feature level rises", () => (this.#hasNewestLevel() ? [] : ["rebuilds need the newest"])],
-    ]);
+    const haveEnded = await this.#reach([["changes to the cluster end", obstacleOf(why)]]);
     changes.client.crash();
     return haveEnded && this.#mustServe ? await loseBroker(this.#simulation, this.#ending) : undefined;
   }

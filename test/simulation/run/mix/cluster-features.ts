@@ -1,5 +1,5 @@
 /** Settings, operations and faults that concern all clients of a run. ../README.md describes them. */
-import { features, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { FEATURE_LEVEL_MIN } from "../../../../src/base/feature-level.ts";
 import { KIB } from "../../../../src/base/limits.ts";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.ts";
 import { LASTING_FAULTS } from "../aftermath/lasting-faults.ts";
@@ -9,16 +9,13 @@ import { mirror } from "../copies/mirror.ts";
 import { DECEPTIVE, type FaultKind, MACHINE_FAULTS, RACK_FAULTS } from "../fault-kinds.ts";
 import { checkSpread } from "../machines.ts";
 import { drawOperations } from "../operations/cluster-changes.ts";
-import { upgrade } from "../operations/upgrade.ts";
 import { losableDisks, type Plan } from "../plan.ts";
 import { withTiers } from "../tiers/tiers-plan.ts";
 import type { Feature, PlanContext } from "./feature.ts";
 import { parkingFeature } from "./parking-feature.ts";
 
-const RELEASED_LEVEL = NEWEST_FEATURE_LEVEL - 1;
-
 export const clusterFeatures: readonly Feature[] = [
-  { name: "growth", alsoOnceIn: 3, oldestLevel: 1, paths: ["growths of common", "aimed faults"] },
+  { name: "growth", alsoOnceIn: 3, paths: ["growths of common", "aimed faults"] },
   {
     name: "tiers",
     paths: ["objects", "reads of history", "reads of pages"],
@@ -29,10 +26,9 @@ export const clusterFeatures: readonly Feature[] = [
     paths: ["changes to the cluster", "movedReplicas", "removedBrokers", "rebuiltBrokers"],
     plan: (plan, { random }) => ({ ...plan, operations: drawOperations(random) }),
   },
-  { name: "sick disks", oldestLevel: 1, paths: ["sick disk", "hung disk", "failing disk", "filled disk"] },
+  { name: "sick disks", paths: ["sick disk", "hung disk", "failing disk", "filled disk"] },
   {
     name: "rollbacks",
-    oldestLevel: 1,
     excludes: { operations: "a broker that joins later is no witness" },
     paths: ["rollback", "folder goes back", "databases go back"],
     plan: withSpareReplica,
@@ -42,7 +38,6 @@ export const clusterFeatures: readonly Feature[] = [
   {
     name: "lasting faults",
     alsoOnceIn: 5,
-    oldestLevel: 1,
     paths: ["cores that served", "cores in doubt", ...LASTING_FAULTS.map((fault) => `stays ${fault}`)],
     plan: withSpareReplica,
     cast: (stage) => ({ ...newWrites(stage), ...newTopic(stage) }),
@@ -55,7 +50,6 @@ export const clusterFeatures: readonly Feature[] = [
   },
   {
     name: "damaged journal",
-    oldestLevel: 1,
     paths: ["journal damage"],
     plan: (plan, { random }) => ({
       ...withFaults(withSpareReplica(plan), random, ["journal damage"]),
@@ -64,25 +58,21 @@ export const clusterFeatures: readonly Feature[] = [
   },
   {
     name: "damaged databases",
-    oldestLevel: 1,
     paths: ["damage to both databases"],
     plan: (plan, { random }) => withFaults(withSpareReplica(plan), random, ["damage to both databases"]),
   },
   {
     name: "damaged metadata",
-    oldestLevel: 1,
     paths: ["metadata damage"],
     plan: (plan, { random }) => withFaults(withSpareReplica(plan), random, ["metadata damage"]),
   },
   {
     name: "deceptive disk",
-    oldestLevel: 1,
     paths: ["deceptive fault", ...DECEPTIVE, "rollback without witnesses"],
     plan: (plan, { random }) => withFaults(withSpareReplica(plan), random, DECEPTIVE),
   },
   {
     name: "machines",
-    oldestLevel: features.machines.level,
     excludes: { operations: "its random moves and removals may put two replicas on one machine" },
     paths: ["machines with several brokers", ...MACHINE_FAULTS],
     plan: withMachines,
@@ -93,7 +83,6 @@ export const clusterFeatures: readonly Feature[] = [
   },
   {
     name: "racks",
-    oldestLevel: 1,
     paths: ["clusters with racks", ...RACK_FAULTS],
     plan: (plan, { random }) => ({ ...withFaults(plan, random, RACK_FAULTS), racks: random.oneIn(3) ? 2 : 3 }),
     cast: (stage) => {
@@ -103,14 +92,11 @@ export const clusterFeatures: readonly Feature[] = [
   },
   {
     name: "upgrade",
-    oldestLevel: 1,
-    paths: ["rises of the level", "refusals below a level"],
-    plan: withOlderLevel,
-    cast: upgrade,
+    paths: ["feature level raised"],
+    plan: (plan, { random }) => ({ ...plan, firstLevel: 1 + random.below(FEATURE_LEVEL_MIN - 1) }),
   },
   {
     name: "backups",
-    oldestLevel: features.operations.level,
     paths: ["restores", "restores of a grown topic", "groups that continue in a copy"],
     cast: backups,
   },
@@ -138,9 +124,4 @@ function withMachines(plan: Plan, { random }: PlanContext): Plan {
   const length = 1 + random.below(6 - Math.min(5, plan.brokers));
   const furtherBrokers = Array.from({ length }, () => 1 + random.below(2));
   return { ...withFaults(plan, random, MACHINE_FAULTS), furtherBrokers };
-}
-
-function withOlderLevel(plan: Plan, { random }: PlanContext): Plan {
-  const oldest = Math.max(...(plan.mix?.features ?? []).map(({ oldestLevel = RELEASED_LEVEL }) => oldestLevel));
-  return { ...plan, firstLevel: oldest + random.below(NEWEST_FEATURE_LEVEL - oldest) };
 }

@@ -26,11 +26,6 @@ export interface Feature {
    * rare paths, which the long suite must reach.
    */
   readonly paths: readonly [string, ...string[]];
-  /**
-   * The oldest feature level at which a run with this feature may begin. Its clients must bear the refusals of that
-   * level. Default: the level of the last release.
-   */
-  readonly oldestLevel?: number;
   readonly listeners?: readonly string[];
   /** Settings of the brokers, by the names of their flags. */
   readonly flags?: Readonly<Record<string, string>>;

@@ -1,5 +1,4 @@
 /** The gRPC clients of the shared topic. */
-import { features } from "../../../../src/base/feature-level.ts";
 import { orderedGroup, sendExpiring, sendOrdered, unorderedGroup } from "../growth/job-workloads.ts";
 import {
   appendRaw,
@@ -16,14 +15,12 @@ import type { Feature } from "./feature.ts";
 export const grpcFeatures: readonly Feature[] = [
   {
     name: "producer",
-    oldestLevel: 1,
     writes: true,
     paths: ["records of producers"],
     cast: () => ({ writers: { producer: produce } }),
   },
   {
     name: "transactional producer",
-    oldestLevel: 1,
     writes: true,
     paths: ["transactions on a shared topic"],
     cast: () => ({ writers: { tx: transact } }),
@@ -36,7 +33,6 @@ export const grpcFeatures: readonly Feature[] = [
   },
   {
     name: "delays",
-    oldestLevel: 1,
     writes: true,
     paths: ["jobs with options"],
     cast: () => ({ writers: { delayer: sendOrdered } }),
@@ -54,23 +50,20 @@ export const grpcFeatures: readonly Feature[] = [
     // The other codecs work in threads, so their runs would not repeat.
     cast: () => ({ writers: { compressor: { connect: { compression: "gzip" }, program: producePadded } } }),
   },
-  { name: "reader", oldestLevel: 1, paths: ["records of readers"], cast: () => ({ readers: { reader: read } }) },
+  { name: "reader", paths: ["records of readers"], cast: () => ({ readers: { reader: read } }) },
   {
     name: "consumer group",
-    oldestLevel: 1,
     paths: ["records in groups that commit after"],
     cast: (stage) => consumerGroup(stage, "group", "after"),
   },
   {
     name: "commit before",
-    oldestLevel: 1,
     paths: ["records in groups that commit before"],
     cast: (stage) => consumerGroup(stage, "hasty", "before"),
   },
-  { name: "queue group", oldestLevel: 1, paths: ["calls of the group unordered"], cast: unorderedGroup },
+  { name: "queue group", paths: ["calls of the group unordered"], cast: unorderedGroup },
   {
     name: "ordered queue group",
-    oldestLevel: features.jobFeatures.level,
     paths: ["calls of the group ordered"],
     cast: orderedGroup,
   },

@@ -146,7 +146,6 @@ export class PermissionTrial implements Trial {
       name: "*",
       operation: "all" as const,
     }));
-    // The feature level may be too low for hosts.
     await this.#attempt(() =>
       this.operator.security.changeRules({ add }).then(() => this.life.stage.count(OTHER_HOSTS)),
     );

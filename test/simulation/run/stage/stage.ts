@@ -27,8 +27,6 @@ export interface Cast {
   /** By the names of their clients. Writers end soon after the faults and growths, and readers with the run. */
   readonly writers?: Readonly<Record<string, Role>>;
   readonly readers?: Readonly<Record<string, Role>>;
-  /** Like readers, but they begin before all clients are prepared, because a preparation may need their work. */
-  readonly pioneers?: Readonly<Record<string, Role>>;
   /** Yields what must happen after the faults, before the writers end. */
   beforeLastWrites?(): Iterable<Goal>;
   /** Yields what must happen after the writers have ended. */

@@ -124,7 +124,6 @@ export class TopicClients implements ProtocolClients {
     for (const cast of casts) {
       play.writers.push(...add(cast.writers));
       add(cast.readers);
-      add(cast.pioneers, () => true);
     }
     return play;
   }
