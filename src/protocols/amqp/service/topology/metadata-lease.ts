@@ -1,5 +1,6 @@
 import { type CallContext, countdown, ownCall } from "../../../../base/call-context.ts";
 import { QuireError, toRefusal } from "../../../../base/errors.ts";
+import type { NodeId } from "../../../../base/ids.ts";
 import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.ts";
 import { awaitView } from "../../../../server/routing/await-view.ts";
 import { amqpOf } from "../../state/local-amqp.ts";
@@ -28,6 +29,7 @@ const FAILURES_MAX = 2;
 interface Answer {
   readonly version: number;
   readonly askedMs: number;
+  readonly controller: NodeId | undefined;
 }
 
 /**
@@ -41,6 +43,8 @@ interface Answer {
 export class MetadataLease {
   readonly #routing: AmqpRouting;
   #untilMs = Number.NEGATIVE_INFINITY;
+  /** The lease ends early when this broker loses the controller that has granted it. */
+  #controller: NodeId | undefined;
   #renewal: Promise<void> | undefined;
   /** The renewals that have failed in a row. */
   #failures = 0;
@@ -104,7 +108,8 @@ export class MetadataLease {
   }
 
   #covers(atMs: number): boolean {
-    return this.#routing.view.ready && atMs < this.#untilMs;
+    const { view } = this.#routing;
+    return view.ready && atMs < this.#untilMs && view.controller === this.#controller;
   }
 
   async #await(atMs: number, { signal, remainingMs }: CallContext): Promise<void> {
@@ -143,7 +148,9 @@ export class MetadataLease {
     this.#missed = undefined;
     // Publishes do not wait for a broker that stays behind.
     if (missed === undefined) this.#failures = 0;
-    this.#untilMs = Math.max(this.#untilMs, answer.askedMs + LEASE_MS);
+    if (answer.askedMs + LEASE_MS < this.#untilMs) return;
+    this.#untilMs = answer.askedMs + LEASE_MS;
+    this.#controller = answer.controller;
   }
 
   #askInTime(): Promise<Answer | undefined> {
@@ -167,6 +174,6 @@ export class MetadataLease {
     const version = await this.#routing.amqp.calls
       .version({ holder: view.self }, ownCall(countdown(clock, ANSWER_MS_MAX)))
       .catch(toRefusal);
-    return typeof version === "number" ? { version, askedMs } : undefined;
+    return typeof version === "number" ? { version, askedMs, controller: view.controller } : undefined;
   }
 }
