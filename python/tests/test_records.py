@@ -140,9 +140,9 @@ def test_a_refusal_names_the_option_and_not_the_field_of_the_protocol(topic: Top
         assert refusal.value.message.startswith(beginning)
 
 
-def test_a_broker_that_lacks_a_method_is_to_be_upgraded(quire: quiremq.Client) -> None:
+def test_a_method_that_the_broker_lacks_is_unsupported(quire: quiremq.Client) -> None:
     call = quire._client._connection.call("GroupService/Newer", pb.GetTopicRequest(), pb.GetTopicResponse)
-    with pytest.raises(QuireError, match=r"UNSUPPORTED: .*; upgrade all brokers"):
+    with pytest.raises(QuireError, match=r"UNSUPPORTED: .*does not implement the request"):
         _background.run(call)
 
 

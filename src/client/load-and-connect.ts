@@ -18,7 +18,7 @@ export function connect(brokers: Addresses, options?: Omit<ConnectOptions, "brok
  *   UNSUPPORTED if the compression cannot be loaded; BROKER_UNREACHABLE, or the last error of a broker, if no broker
  *   sends the metadata within `connectTimeoutMs`. Without waiting for this limit: TLS_FAILED if TLS fails with every
  *   broker; ENCRYPTION_REQUIRED, CREDENTIALS_REQUIRED, CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED; INVALID_SETTING if
- *   every address is the port of another protocol
+ *   every address is the port of another protocol; FEATURE_LEVEL_UNSUPPORTED if the cluster is below feature level 11
  */
 export function connect(options: ConnectOptions): Promise<Quire>;
 export async function connect(

@@ -1,6 +1,4 @@
-import { features } from "../base/feature-level.ts";
 import { checkTopicName } from "../base/names.ts";
-import { requireFeature } from "../base/refusals.ts";
 import { aborted, pause } from "../base/waiting.ts";
 import { type ClassOf, type ProtocolMethods, protocolClasses } from "../installed/client.ts";
 import { ClientConnections } from "./admin/client-connections.ts";
@@ -251,13 +249,12 @@ export class Quire implements AsyncDisposable {
    *
    * @throws QuireError WRITE_OUTCOME_UNKNOWN if the transaction may be committed. After all others it has no effect:
    *   TRANSACTION_ABORTED, INVALID_TRANSACTION inside another transaction, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND,
-   *   RECORD_TOO_LARGE, PRODUCER_FENCED, FEATURE_LEVEL_UNSUPPORTED, CANCELLED
+   *   RECORD_TOO_LARGE, PRODUCER_FENCED, CANCELLED
    */
   async transaction<Returned>(
     run: (tx: Transaction) => Returned | PromiseLike<Returned>,
     options: TransactionOptions = {},
   ): Promise<TransactionResult<Returned>> {
-    requireFeature(this.#parts.metadata.cache, features.transactions);
     return await this.#parts.transactionRunner.run(run, options);
   }
 
@@ -349,10 +346,8 @@ export class Quire implements AsyncDisposable {
    *
    * @throws QuireError FEATURE_LEVEL_UNSUPPORTED if a broker is not connected or does not support the level
    */
-  async raiseFeatureLevel(limits: CallLimits = {}): Promise<number> {
-    const level = await this.#parts.admin.raiseFeatureLevel(limits);
-    this.#parts.metadata.cache.featureLevel = level;
-    return level;
+  raiseFeatureLevel(limits: CallLimits = {}): Promise<number> {
+    return this.#parts.admin.raiseFeatureLevel(limits);
   }
 
   /** Resolves when every record that was sent before this call is acknowledged or rejected. */

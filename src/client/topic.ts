@@ -293,8 +293,7 @@ export class Topic<Value, Input = Value> {
    *
    * Handle the rejection of `Worker.done`, which reports an error that has ended the worker.
    *
-   * @throws QuireError INVALID_NAME, INVALID_SETTING, TOPIC_NOT_FOUND, INCONSISTENT_GROUP, GROUP_KIND_MISMATCH,
-   *   FEATURE_LEVEL_UNSUPPORTED
+   * @throws QuireError INVALID_NAME, INVALID_SETTING, TOPIC_NOT_FOUND, INCONSISTENT_GROUP, GROUP_KIND_MISMATCH
    */
   async work(group: string, handler: JobHandler<Value>, options: WorkOptions = {}): Promise<Worker> {
     const { workers, serializer } = this.#parts;
@@ -372,8 +371,7 @@ export class Topic<Value, Input = Value> {
    * Lets the cluster append a record again and again, each occurrence once. Replaces a schedule with the same name.
    * Setting the same schedule again changes nothing, so every instance of a service can do it when it starts.
    *
-   * @throws QuireError INVALID_NAME, INVALID_SETTING, INVALID_SCHEDULE, RECORD_TOO_LARGE, TOPIC_NOT_FOUND,
-   *   FEATURE_LEVEL_UNSUPPORTED
+   * @throws QuireError INVALID_NAME, INVALID_SETTING, INVALID_SCHEDULE, RECORD_TOO_LARGE, TOPIC_NOT_FOUND
    */
   schedule(name: string, value: Input, options: ScheduleOptions): Promise<ScheduleDescription> {
     return this.#parts.schedules.set(this.name, name, value, this.#inputSerializer, options);

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import type { ConsumeOptions, Filter, HandlerContext, ReadOptions, Topic } from "../../src/client/index.ts";
 import { startMemoryCluster } from "../support/memory-cluster.ts";
-import { withRecords } from "./harness.ts";
 
 const { cluster, quire, until } = await startMemoryCluster();
 after(() => cluster.stop());
@@ -134,13 +133,4 @@ test("an invalid filter is refused before anything is sent", () => {
   ];
   for (const [invalid, message] of refusals)
     assert.throws(() => quire.topic("any").read({ filter: invalid as Filter }), { reason: "INVALID_SETTING", message });
-});
-
-test("a broker that ignores filters delivers no record", async (context) => {
-  const { topic } = await withRecords(context, 1, 3);
-  await assert.rejects(topic.read({ filter })[Symbol.asyncIterator]().next(), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
-  await assert.rejects(
-    topic.consume("billing", () => assert.fail("unfiltered"), { filter }),
-    { reason: "FEATURE_LEVEL_UNSUPPORTED" },
-  );
 });

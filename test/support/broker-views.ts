@@ -1,11 +1,16 @@
 import type { BrokerView } from "../../src/client/admin/merge-views.ts";
 import type { BrokerDescription, ClusterDescription } from "../../src/client/index.ts";
 
+interface ViewOptions extends Partial<ClusterDescription> {
+  readonly size?: number;
+  readonly ids?: { readonly leaderless: readonly number[]; readonly highest: number };
+}
+
 /** Returns the view of a broker that reaches the brokers `reached`. Each other one has two incomplete replicas. */
 export function viewOf(
   nodeId: number,
   reached: readonly number[],
-  { size = 3, ids, ...cluster }: Partial<ClusterDescription> & Pick<BrokerView, "ids"> & { size?: number } = {},
+  { size = 3, ids = { leaderless: [], highest: 6 }, ...cluster }: ViewOptions = {},
 ): BrokerView {
   const brokers = Array.from({ length: size }, (_, at): BrokerDescription => {
     const alive = at + 1 === nodeId || reached.includes(at + 1);
@@ -28,14 +33,15 @@ export function viewOf(
   return {
     nodeId,
     oneWayNodeIds: [],
-    ...(ids && { ids }),
+    leaderlessIds: ids.leaderless,
+    highestId: ids.highest,
     cluster: {
       clusterId: "c",
       controllerNodeId: 1,
       brokers,
       topics: 1,
       partitions: 6,
-      leaderlessPartitions: ids?.leaderless.length ?? 0,
+      leaderlessPartitions: ids.leaderless.length,
       underReplicatedPartitions: incompleteReplicas,
       incompleteReplicas,
       incomplete: [],

@@ -26,6 +26,7 @@ import {
   fetchService,
   groupService,
   produceService,
+  queueService,
   statisticsService,
 } from "../../src/wire/services.ts";
 import { fromStatus, toServiceError, toStatus } from "../../src/wire/status.ts";
@@ -79,6 +80,7 @@ class FakeBroker implements FakeNode {
     });
     add(clusterService, broker.#clusterHandlers());
     add(adminService, broker.#adminHandlers());
+    add(queueService, { ListQueues: answerUnary(() => ({ queues: [] })) });
     add(fetchService, {
       Subscribe: (call: Parameters<Handlers<typeof fetchService>["Subscribe"]>[0]) =>
         new FakeSubscriptions(broker, call),
@@ -102,10 +104,6 @@ class FakeBroker implements FakeNode {
   get proxy(): TcpProxy {
     if (this.#proxy === undefined) throw new Error("the broker is started");
     return this.#proxy;
-  }
-
-  removeStatistics(): void {
-    this.#server.removeService(statisticsService);
   }
 
   async close(): Promise<void> {

@@ -1,6 +1,7 @@
 /** The shared state of fake brokers: topics with their records and leaders, and the faults that a test wants. */
 
 import { QuireError } from "../../src/base/errors.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.ts";
 import type { Growth } from "../../src/base/topics/growth.ts";
 import { RecordsCursor } from "../../src/wire/codecs/records-codec.ts";
 import type {
@@ -46,8 +47,6 @@ export interface FakeNode {
   readonly watchedTopics: readonly string[] | undefined;
   /** The bytes of records sent on all Subscribe streams. */
   sentBytes: number;
-  /** Removes `StatisticsService`, which brokers of older releases do not have. */
-  removeStatistics(): void;
 }
 
 export interface FakeRecord {
@@ -282,7 +281,7 @@ export class FakeCluster {
       limits: null,
       answeredByNodeId: nodeId,
       moreTopics: false,
-      featureLevel: 0,
+      featureLevel: NEWEST_FEATURE_LEVEL,
     };
   }
 

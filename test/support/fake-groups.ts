@@ -75,7 +75,7 @@ export class FakeGroups {
   rate = 0;
   coordinator = 1;
   heartbeatMs = 20;
-  /** Whether the coordinator stores the offsets at which a group starts. Coordinators of the first version do not. */
+  /** Whether the coordinator stores the offsets at which a group starts. */
   setsStartOffsets = true;
   /** Returns an error to refuse a commit. May delay the answer. */
   onCommit: (commit: ReceivedCommit) => QuireError | undefined | Promise<QuireError | undefined> = () => undefined;

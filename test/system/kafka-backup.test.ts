@@ -5,7 +5,6 @@ import path from "node:path";
 import { after, before, test } from "node:test";
 import kafkajs from "kafkajs";
 import { limits } from "../../src/base/limits.ts";
-import type { Quire } from "../../src/client/index.ts";
 import { stateKinds } from "../../src/installed/state-kinds.ts";
 import { ConsumerGroupHeartbeatClient } from "../../src/protocols/kafka/tools/wire-client/generated/consumer-group-heartbeat.ts";
 import { DescribeConfigsClient } from "../../src/protocols/kafka/tools/wire-client/generated/describe-configs.ts";
@@ -186,7 +185,7 @@ test("a point in time has the offsets of the backup before, and a group that is 
   );
 });
 
-test("a group with members and a cluster below level 7 stop the plan, unless groups are left out or the backup is too old to have them", async () => {
+test("a group with members stops the plan, unless groups are left out or the backup is too old to have them", async () => {
   const groupId = `${ODD_ID} busy`;
   await fill("busy", 1);
   await commit(groupId, "busy", 1);
@@ -208,15 +207,6 @@ test("a group with members and a cluster below level 7 stop the plan, unless gro
   await assert.rejects(plan(destination, pointOf(manifest), ""), {
     reason: "GROUP_NOT_EMPTY",
     message: /^Kafka group "Pay\P{C}* busy" has members/u,
-  });
-  const older = {
-    topics: async () => [],
-    topic: () => ({ create: async () => {} }),
-    backupCalls: async () => ({ featureLevel: 6 }),
-  } as unknown as Quire;
-  await assert.rejects(plan(destination, pointOf(manifest), "", { into: older }), {
-    reason: "FEATURE_LEVEL_UNSUPPORTED",
-    message: /has level 6/,
   });
   await restore(destination, pointOf(manifest), "bare.", { groups: false });
   await restore(

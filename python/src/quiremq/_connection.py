@@ -37,6 +37,8 @@ STABLE_SECONDS = 5.0
 # The number of brokers that are asked about one that has failed a health check.
 WITNESSES = 3
 MESSAGE_BYTES_MAX = 24 << 20
+# The brokers of a cluster below this level may ignore options, and run a delayed job at once, for example.
+FEATURE_LEVEL_MIN = 11
 _ADDRESS = re.compile(r"(?:([a-z]+)://)?(\[[\w:.%]+\]|[\w.-]+)(?::(\d{1,5}))?/?")
 _HEALTH_CHECK = "/grpc.health.v1.Health/Check"
 # grpc.health.v1.HealthCheckResponse with the status SERVING.
@@ -81,6 +83,15 @@ def _read_pems(tls: Tls) -> list[bytes | None]:
     if b"" in pems:
         raise refuse("tls", tls, "one of its files is empty; use PEM files")
     return pems
+
+
+def _level_refusal(level: int, address: str) -> QuireError:
+    """The metadata has 0 for the levels 1 and 2."""
+    message = (
+        f"the cluster at {address} has feature level {level or '1 or 2'}, and this client needs level "
+        f"{FEATURE_LEVEL_MIN}; upgrade the cluster, or use the client of the cluster's release"
+    )
+    return QuireError("FEATURE_LEVEL_UNSUPPORTED", message, {"featureLevel": str(FEATURE_LEVEL_MIN)})
 
 
 class Retries:
@@ -320,6 +331,8 @@ class Connection:
                     self._address = outcome
                     return outcome
                 errors.append(outcome)
+                if outcome.reason == "FEATURE_LEVEL_UNSUPPORTED":
+                    raise outcome
                 if outcome.reason.startswith("CREDENTIALS_"):
                     await self._note_failure(outcome, "", login)
                     raise outcome
@@ -337,6 +350,8 @@ class Connection:
             if error.reason == "TLS_FAILED":
                 await self._renew_certificates()
             return error
+        if metadata.feature_level < FEATURE_LEVEL_MIN:
+            return _level_refusal(metadata.feature_level, address)
         self._discovered = [broker.address for broker in metadata.brokers if broker.address]
         if not metadata.controller_node_id:
             await asyncio.sleep(UNREADY_DELAY_SECONDS)

@@ -160,8 +160,6 @@ def from_grpc(failure: grpc.aio.AioRpcError, address: str) -> QuireError:
         message = f"{address}: TLS cannot be established: {problem}; check the `tls` option"
         return QuireError("TLS_FAILED", message, {"address": address})
     message = f"{address}: {_describe(failure.code(), text)}"
-    if failure.code() == _Code.UNIMPLEMENTED:
-        message += "; upgrade all brokers, then run: quire cluster upgrade"
     # A reset stream can have any of the codes UNAVAILABLE, CANCELLED, INTERNAL and UNKNOWN.
     error = QuireError(_REASONS_WITHOUT_DETAILS.get(failure.code(), "BROKER_UNREACHABLE"), message)
     error.is_retryable = error.reason in ("BROKER_UNREACHABLE", "DEADLINE", "THROTTLED")

@@ -17,7 +17,7 @@ import {
   isHealthy,
   isServing,
 } from "../status/critical-problems.ts";
-import { isComplete, isUnreported, metadataNote, missingInCluster } from "../status/incomplete-replicas.ts";
+import { isComplete, metadataNote, missingInCluster } from "../status/incomplete-replicas.ts";
 import { internalPartitionsNote } from "../status/internal-partitions.ts";
 import { listenerAdvice, servedProtocols } from "../status/listener-status.ts";
 import { type SecurityWarning, securityWarnings, warningLines } from "../status/security-warnings.ts";
@@ -29,9 +29,6 @@ const COMPLETE = "Every partition has a leader and all its replicas, and every r
 const NOT_HEALTHY = "The replicas are complete, but the cluster is not healthy.";
 const INCOMPLETE =
   "Stop no other broker and replace no other disk until every replica is complete: quire cluster status --wait";
-const UNREPORTED =
-  "Brokers of release 0.1.0 do not report whether their replicas are complete. " +
-  "Nothing else is missing, so the next broker can be upgraded.";
 
 /** What `--json` prints. */
 interface Status extends ClusterStatus {
@@ -119,7 +116,7 @@ function printProblems(status: Status): void {
   for (const line of warningsFor(status, process.stderr)) printMessage(line);
 }
 
-/** A script also gets an expired certificate as a warning, as in release 0.4.0. */
+/** A script also gets an expired certificate as a warning. */
 function warningsFor({ warnings, problems }: Status, stream: NodeJS.WriteStream): string[] {
   const isRepeated = ({ kind }: SecurityWarning): boolean => problems.some((problem) => problem.kind === kind);
   return warningLines(isForPerson(stream) ? warnings.filter((warning) => !isRepeated(warning)) : warnings, stream);
@@ -130,8 +127,7 @@ function verdictLines(status: Status): string[] {
   const missing = missingInCluster(status);
   const critical = criticalLines(status);
   if (missing.length === 0) return critical.length === 0 ? [COMPLETE] : [NOT_HEALTHY, ...critical];
-  const advice = isUnreported(status) && critical.length === 0 ? UNREPORTED : INCOMPLETE;
-  return [...missing, ...metadataNote(status), ...critical, advice];
+  return [...missing, ...metadataNote(status), ...critical, INCOMPLETE];
 }
 
 function statusText(cluster: Status): string {
@@ -148,7 +144,7 @@ function statusText(cluster: Status): string {
     ...verdictLines(cluster).map(paragraph),
     ...(changes.length === 0 ? [] : ["", ...changes.map(paragraph)]),
     ...(upgrade.length === 0 ? [] : ["", ...upgrade.map(paragraph)]),
-    ...listenerAdvice(cluster).flatMap((advice) => ["", paragraph(advice)]),
+    ...listenerAdvice(brokers).flatMap((advice) => ["", paragraph(advice)]),
     ...(warnings.length === 0 ? [] : ["", ...warnings.map(paragraph)]),
     "",
     table(

@@ -93,12 +93,7 @@ export const connectionListCommand = command({
           { ...selection, order: ORDERS[args.sort as keyof typeof ORDERS] },
           args.limit || Number.POSITIVE_INFINITY,
         ),
-      json: ({ items, total, unreportedBrokers, outdatedBrokers }) => ({
-        connections: items,
-        total,
-        unreportedBrokers,
-        outdatedBrokers,
-      }),
+      json: ({ items, total, unreportedBrokers }) => ({ connections: items, total, unreportedBrokers }),
       text: (list) => listText(list, isSelected),
     });
   },
@@ -108,17 +103,15 @@ export const connectionListCommand = command({
 async function listUpTo(quire: Quire, options: ListConnectionsOptions, countMax: number): Promise<ConnectionPage> {
   const byId = new Map<string, ConnectionDescription>();
   const unreported = new Set<number>();
-  const outdated = new Set<number>();
   for (let after: string | undefined; ;) {
     const page = await quire
       .connections()
       .list({ ...options, after, pageSize: Math.min(limits.pageSize, countMax - byId.size) });
     for (const connection of page.items) byId.set(connection.id, connection);
     for (const nodeId of page.unreportedBrokers) unreported.add(nodeId);
-    for (const nodeId of page.outdatedBrokers) outdated.add(nodeId);
     after = page.next;
     if (after === undefined || byId.size >= countMax)
-      return { ...page, items: [...byId.values()], unreportedBrokers: [...unreported], outdatedBrokers: [...outdated] };
+      return { ...page, items: [...byId.values()], unreportedBrokers: [...unreported] };
   }
 }
 

@@ -77,11 +77,7 @@ export const topicTrimCommand = command({
 
 /** Says that a trim discards jobs. Returns undefined if the topic has no queue group. */
 async function jobWarning(quire: Quire, topic: string): Promise<string | undefined> {
-  const queues = await quire.queues({ topic }).catch((thrown: unknown) => {
-    // Brokers of an older release have no queue groups.
-    if (toQuireError(thrown).status === "UNIMPLEMENTED") return [];
-    throw thrown;
-  });
+  const queues = await quire.queues({ topic });
   if (queues.length === 0) return undefined;
   const groups = `queue ${queues.length === 1 ? "group" : "groups"} ${queues.map(typedName).join(", ")}`;
   return (

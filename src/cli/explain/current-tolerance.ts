@@ -15,10 +15,7 @@ export interface CurrentTolerance {
   readonly down: readonly number[];
   /** The brokers that are not `down`, but whose replica is not known to be complete. Such a replica counts as down. */
   readonly incomplete: readonly number[];
-  /**
-   * `unknown` if a broker does not report whether its replica is complete, for example because it runs an older
-   * release.
-   */
+  /** `unknown` if a broker does not report whether its replica is complete. */
   readonly state: "whole" | "degraded" | "stopped" | "unknown";
   /**
    * The number of further brokers, possibly including the leader, that may fail without stopping writes for longer than

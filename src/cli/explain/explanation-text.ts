@@ -52,8 +52,7 @@ export function currentToleranceText(states: readonly CurrentTolerance[]): strin
 }
 
 function textOf({ state, down, incomplete, mayStillFail }: CurrentTolerance): string {
-  if (state === "unknown")
-    return "unknown whether replicas are complete, because a broker did not answer or runs an older release.";
+  if (state === "unknown") return "unknown whether replicas are complete, because a broker did not answer.";
   const brokers = (nodeIds: readonly number[], condition: string): string[] =>
     nodeIds.length === 0
       ? []

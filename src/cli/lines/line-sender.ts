@@ -122,7 +122,5 @@ export class LineSender {
 
 const isFatal = (thrown: unknown): thrown is QuireError =>
   thrown instanceof QuireError &&
-  (["TOPIC_NOT_FOUND", "PARTITION_NOT_FOUND", "FEATURE_LEVEL_UNSUPPORTED", "PERMISSION_DENIED"].includes(
-    thrown.reason,
-  ) ||
+  (["TOPIC_NOT_FOUND", "PARTITION_NOT_FOUND", "PERMISSION_DENIED"].includes(thrown.reason) ||
     thrown.status === "UNAUTHENTICATED");

@@ -30,7 +30,7 @@ export async function topicOf(quire: Quire, name: string, vhost: string): Promis
     if (found !== undefined) return found.topic;
     after = next;
   }
-  // The statistics lack a topic that is a second old, and those of earlier releases lack all display names.
+  // The statistics lack a topic that is a second old.
   const owned = (await quire.topics()).find(({ amqpQueue }) => amqpQueue?.name === name && amqpQueue.vhost === vhost);
   if (owned !== undefined) return owned.name;
   throw new QuireError(

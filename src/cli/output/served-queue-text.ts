@@ -12,7 +12,7 @@ export const servedQueueHead = (rows: readonly { readonly amqpQueue?: ScopedName
 export const servedQueueCell = (queue: ScopedName | undefined): string[] =>
   queue === undefined ? [] : [printable(`${queue.name} in ${queue.vhost}`)];
 
-/** Adds the row of the queue to the rows with other names. Scripts find it after them, as in release 0.3.0. */
+/** Adds the row of the queue to the rows with other names. Scripts find it after them. */
 export function withServedQueueRow(names: readonly Row[], queue: ScopedName | undefined): Row[] {
   const served = servedQueueCell(queue).map((text): Row => ["AMQP queue", text]);
   return isForPerson() ? [...served, ...names] : [...names, ...served];

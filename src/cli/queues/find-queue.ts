@@ -115,7 +115,7 @@ export async function rethrowWithQueueHint(
   { group, command }: { group: string; command: string },
 ): Promise<never> {
   if (!(thrown instanceof QuireError && thrown.reason === "GROUP_NOT_FOUND")) throw thrown;
-  // The original error matters more than a failure of this lookup, which older brokers do not support.
+  // The original error matters more than a failure of this lookup.
   const queues = await quire.queues({ group }).catch(() => []);
   if (queues.length === 0) throw thrown;
   throw new QuireError(

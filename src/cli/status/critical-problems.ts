@@ -17,8 +17,8 @@ export const criticalProblems = ({ problems }: Pick<ClusterStatus, "problems">):
 const endangersRestart = ({ kind }: Problem): boolean => /^(BROKER|LINK|DISK|CONTROLLER|PARTITIONS)_/.test(kind);
 
 /**
- * Whether all partitions accept records. Only this decides the exit code without `--check`, because scripts for release
- * 0.4.0 read the status while a broker is down.
+ * Whether all partitions accept records. Only this decides the exit code without `--check`, because scripts also
+ * read the status while a broker is down.
  */
 export const isServing = ({ leaderlessPartitions, controllerNodeId, brokers }: ClusterStatus): boolean =>
   leaderlessPartitions === 0 &&

@@ -1,6 +1,5 @@
 /** Describes incomplete replicas, with one line for each broker that has any. */
 
-import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
 import { MIB } from "../../base/limits.ts";
 import { formatBytes, formatDuration } from "../../base/text/format.ts";
 import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.ts";
@@ -21,7 +20,7 @@ const REASONS: Readonly<Record<ReplicaCondition, string>> = {
   failed: "stopped by an error: see the broker's log",
   down: "broker down",
   leaderless: "no leader",
-  unknown: "unknown: a broker did not answer or runs an older release",
+  unknown: "unknown: a broker did not answer",
 };
 
 const CUT_OFF = "not connected to the other brokers";
@@ -38,41 +37,21 @@ interface Shortfall {
   readonly remainingMs?: number | undefined;
 }
 
-/**
- * Whether the cluster has a controller, a leader for each partition, and only complete replicas. Always false if the
- * broker that answered runs an older release, which does not report on replicas.
- */
+/** Whether the cluster has a controller, a leader for each partition, and only complete replicas. */
 export const isComplete = ({
   incompleteReplicas,
   controllerNodeId,
   leaderlessPartitions,
 }: ClusterDescription): boolean => incompleteReplicas === 0 && controllerNodeId !== 0 && leaderlessPartitions === 0;
 
-/**
- * Whether the cluster has a broker of release 0.1.0 and no known problem. Brokers of release 0.1.0 do not report on
- * their replicas, so the cluster is not shown as complete until all brokers are upgraded.
- */
-export function isUnreported({ brokers, controllerNodeId, leaderlessPartitions }: ClusterDescription): boolean {
-  const hasOldest = brokers.some(
-    ({ alive, featureLevel = OLDEST_FEATURE_LEVEL }) => alive && featureLevel === OLDEST_FEATURE_LEVEL,
-  );
-  const isMissing = brokers.some(
-    ({ alive, conditions }) => !alive || conditions.some((condition) => condition !== "unknown"),
-  );
-  return hasOldest && !isMissing && controllerNodeId !== 0 && leaderlessPartitions === 0;
-}
-
 /** Returns the reasons why a cluster is not complete. Empty for a complete cluster. */
 export function missingInCluster(cluster: ClusterDescription): string[] {
-  const { brokers, incompleteReplicas, controllerNodeId, leaderlessPartitions } = cluster;
+  const { brokers, controllerNodeId, leaderlessPartitions } = cluster;
   const lines = brokers
-    .filter((broker) => (broker.incompleteReplicas ?? 0) > 0)
+    .filter((broker) => broker.incompleteReplicas > 0)
     .map(
-      (broker) =>
-        `${lineOf({ ...broker, replicas: broker.incompleteReplicas ?? 0 })}${placesOn(broker.nodeId, cluster)}`,
+      (broker) => `${lineOf({ ...broker, replicas: broker.incompleteReplicas })}${placesOn(broker.nodeId, cluster)}`,
     );
-  if (incompleteReplicas === undefined)
-    lines.push("Unknown whether replicas are complete: the broker that answered runs an older release.");
   if (controllerNodeId === 0) lines.push("No controller: topics cannot be changed.");
   if (leaderlessPartitions > 0)
     lines.push(`${plural(leaderlessPartitions, "partition")} without a leader: no reads and no writes.`);
@@ -81,7 +60,7 @@ export function missingInCluster(cluster: ClusterDescription): string[] {
 
 /** Explains a number of incomplete replicas that exceeds the broker's `replicas`, which counts only partitions. */
 export const metadataNote = ({ brokers }: ClusterDescription): string[] =>
-  brokers.some(({ replicas, incompleteReplicas = 0 }) => incompleteReplicas > replicas)
+  brokers.some(({ replicas, incompleteReplicas }) => incompleteReplicas > replicas)
     ? ["These numbers include a broker's replica of the cluster metadata. The column REPLICAS counts only partitions."]
     : [];
 
@@ -89,7 +68,7 @@ export const metadataNote = ({ brokers }: ClusterDescription): string[] =>
  * Returns the names of the partitions with incomplete replicas on a broker. The text is empty for more than
  * `PLACES_MAX` partitions, or if the description of the cluster does not list all incomplete replicas.
  */
-function placesOn(nodeId: number, { incomplete, incompleteReplicas = 0 }: ClusterDescription): string {
+function placesOn(nodeId: number, { incomplete, incompleteReplicas }: ClusterDescription): string {
   const places = incomplete.filter((replica) => replica.nodeId === nodeId).map(placeOf);
   return places.length > PLACES_MAX || incompleteReplicas > incomplete.length ? "" : `: ${places.join(", ")}`;
 }

@@ -19,23 +19,11 @@ export const servedProtocols = (brokers: readonly Broker[]): string[] =>
   [...new Set(brokers.flatMap((broker) => Object.keys(broker.listeners ?? {})))].sort();
 
 /** Returns a sentence for each reason why the clients of a served protocol cannot use the cluster. */
-export function listenerAdvice({
-  brokers,
-  featureLevel,
-}: {
-  readonly brokers: readonly Broker[];
-  readonly featureLevel: number;
-}): string[] {
+export function listenerAdvice(brokers: readonly Broker[]): string[] {
   const served = servedProtocols(brokers);
-  return allListeners.flatMap((row) => {
-    if (!served.includes(row.name)) return [];
-    if (featureLevel < row.featureLevel)
-      return [
-        `${clientsOf(row)} need feature level ${row.featureLevel}. ` +
-          "Upgrade all brokers, then run: quire cluster upgrade",
-      ];
-    return row.clientsFindLeaders ? unreachableLeaders(row, brokers) : [];
-  });
+  return allListeners
+    .filter((row) => row.clientsFindLeaders && served.includes(row.name))
+    .flatMap((row) => unreachableLeaders(row, brokers));
 }
 
 function unreachableLeaders(row: NamedListener, brokers: readonly Broker[]): string[] {

@@ -93,9 +93,7 @@ export async function pendingInList(quire: Quire, listed: readonly TopicDescript
   return sentences.flatMap((sentence) => sentence ?? []);
 }
 
-/**
- * The quorums of a partition are unknown if its brokers are down or run an older release. Only a leader changes them.
- */
+/** The quorums of a partition are unknown if its brokers are down. Only a leader changes them. */
 function unconfirmedQuorums(topic: TopicDescription, firstNew: number): string | undefined {
   const leaderless = pendingPartitions({ ...topic, partitionStates: topic.partitionStates.slice(0, firstNew) });
   return leaderless && `The quorums of a partition change only while it has a leader. ${leaderless}`;

@@ -33,7 +33,7 @@ const STATISTICS_MS_MAX = 3_000;
 
 type Problems = Pick<ClusterStatistics, "problems" | "shortenedProblemKinds">;
 
-/** Returns none if there are no statistics, as with brokers of release 0.1.0. */
+/** Returns none if the statistics are not available. */
 async function problemsOf(quire: Quire): Promise<Problems> {
   const statistics = await quire
     .statistics()
@@ -63,7 +63,7 @@ const warningLine = ({ summary, remedy }: SecurityWarning): string => `Warning: 
 
 /**
  * A person gets one warning for each kind, with the oldest of its problems below. A script gets one line for each
- * problem, as in release 0.3.0.
+ * problem.
  */
 export function warningLines(problems: readonly SecurityWarning[], stream: NodeJS.WriteStream): string[] {
   if (!isForPerson(stream)) return problems.map(warningLine);

@@ -9,11 +9,9 @@ import { TIMEOUT_MS_MAX } from "../options/connection.ts";
 import { plural, printMessage } from "../output/print.ts";
 import { showProgressBar } from "../output/progress-bar.ts";
 import { allowsRestart, restartObstacles } from "./critical-problems.ts";
-import { isComplete, isUnreported, missingInCluster } from "./incomplete-replicas.ts";
+import { isComplete, missingInCluster } from "./incomplete-replicas.ts";
 import { pollCluster } from "./until-complete.ts";
 
-const WAIT_IS_ENDLESS =
-  "--wait cannot end before all brokers of release 0.1.0 are upgraded; see quire cluster status without it";
 /** The reasons for which a connection fails while the brokers have not started yet. */
 const NOT_STARTED: ReadonlySet<Reason> = new Set(["BROKER_UNREACHABLE", "NOT_READY", "SHUTTING_DOWN", "DEADLINE"]);
 const RECONNECT_MS = 100;
@@ -73,17 +71,13 @@ class Progress {
   readonly #bar = showProgressBar("Waiting");
   #missingBytesMax = 0;
   #explainedMs = systemClock.monotonicMs();
-  #hasWarned = false;
 
   show(status: ClusterStatus, reasons: readonly string[]): void {
     const missingBytes = status.brokers.reduce((sum, broker) => sum + (broker.missingBytes ?? 0), 0);
     this.#missingBytesMax = Math.max(this.#missingBytesMax, missingBytes);
     const share = this.#missingBytesMax === 0 ? 0 : 1 - missingBytes / this.#missingBytesMax;
     this.#bar.update(share, () => waitingText(status, missingBytes));
-    if (process.stderr.isTTY === true) return;
-    if (!isUnreported(status)) this.#printRarely(reasons);
-    else if (!this.#hasWarned) printMessage(WAIT_IS_ENDLESS);
-    this.#hasWarned ||= isUnreported(status);
+    if (process.stderr.isTTY !== true) this.#printRarely(reasons);
   }
 
   /** Shows why there is no status. */
@@ -104,11 +98,10 @@ class Progress {
 }
 
 function waitingText(status: ClusterStatus, missingBytes: number): string {
-  if (isUnreported(status)) return WAIT_IS_ENDLESS;
   const [obstacle] = restartObstacles(status);
   if (obstacle !== undefined && (isComplete(status) || status.brokenLinks.length > 0)) return obstacle;
-  const { brokers, incompleteReplicas = 0 } = status;
-  const incomplete = brokers.filter((broker) => (broker.incompleteReplicas ?? 0) > 0);
+  const { brokers, incompleteReplicas } = status;
+  const incomplete = brokers.filter((broker) => broker.incompleteReplicas > 0);
   const remainingMs = Math.max(0, ...incomplete.map((broker) => broker.remainingMs ?? Number.POSITIVE_INFINITY));
   const left = remainingMs > 0 && Number.isFinite(remainingMs) ? `, about ${formatDuration(remainingMs)} left` : "";
   return (

@@ -87,7 +87,7 @@ async function takeWholeSample(source: StatisticsSource, { filter, rows, state, 
     source.topics({ ...page, order: state.orders.topics }),
     source.groups({ ...page, withKafka: true, order: state.orders.groups }),
     source.queues({ ...page, order: state.orders.queues }),
-    // Only on request, because the first answer takes a second, and older brokers have none.
+    // Only on request, because the first answer takes a second.
     state.view === "load" ? source.load({ signal }) : undefined,
   ]);
   return { cluster, topics: topics.items, groups: groups.items, queues: queues.items, load };

@@ -1,10 +1,8 @@
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { checkTopicName } from "../../base/names.ts";
-import { requireFeature } from "../../base/refusals.ts";
 import { eitherOf, isNumeric, snakeCase } from "../../base/settings/setting-row.ts";
 import { shown } from "../../base/shown.ts";
-import { featuresOfSettings, TOPIC_SETTING_NAMES, topicSettingRows } from "../../base/topics/topic-settings.ts";
+import { TOPIC_SETTING_NAMES, topicSettingRows } from "../../base/topics/topic-settings.ts";
 import type { TopicMessage } from "../../wire/generated/messages.ts";
 import { settingPaths, settingsMessage } from "../../wire/messages/topic-settings-message.ts";
 import { adminService, clusterService } from "../../wire/services.ts";
@@ -42,7 +40,6 @@ export class Admin {
     checkNames("create", options, CREATE_NAMES);
     checkNames("settings", options.settings ?? {}, TOPIC_SETTING_NAMES);
     checkNumbers(options);
-    await this.#checkFeatureLevel(options);
     const { partitions, replicas, writeQuorum, readQuorum, settings } = options;
     const topic = { name, partitions, replicas, writeQuorum, readQuorum, settings: settingsMessage(settings ?? {}) };
     let mayBeCreated = false;
@@ -110,7 +107,6 @@ export class Admin {
     checkNames("settings", change.settings ?? {}, TOPIC_SETTING_NAMES);
     checkNumbers(change);
     checkGrowthOptions(change);
-    await this.#checkFeatureLevel(change);
     const { partitions, replicas, writeQuorum, readQuorum, settings = {}, keepOrder = false, fences = [] } = change;
     const topicPaths = UPDATE_NAMES.filter((field) => field !== "settings" && change[field] !== undefined).map(
       snakeCase,
@@ -158,35 +154,7 @@ export class Admin {
   }
 
   async raiseFeatureLevel(limits: CallLimits): Promise<number> {
-    try {
-      return (await this.#metadata.calls.call(adminService.RaiseFeatureLevel, {}, this.#limits(limits))).featureLevel;
-    } catch (error) {
-      if (!(error instanceof QuireError) || error.reason !== "UNSUPPORTED") throw error;
-      throw new QuireError(
-        "FEATURE_LEVEL_UNSUPPORTED",
-        "the broker that answered runs a release without feature levels; upgrade every broker first",
-        {
-          cause: error,
-        },
-      );
-    }
-  }
-
-  /**
-   * Refuses settings that the cluster's feature level lacks. A broker of an earlier release would ignore newer
-   * settings. Retention would then delete the records of a compacted topic.
-   *
-   * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
-   */
-  async #checkFeatureLevel(options: UpdateTopicOptions): Promise<void> {
-    const needed = [...(options.keepOrder === true ? [features.growth] : []), ...featuresOfSettings(options.settings)];
-    if (needed.every((feature) => supports(this.#metadata.cache, feature))) return;
-    const { metadata } = await this.#metadata.calls.call(
-      clusterService.GetMetadata,
-      { pageSize: 1 },
-      this.#limits(options),
-    );
-    for (const feature of needed) requireFeature(metadata?.featureLevel ?? 0, feature);
+    return (await this.#metadata.calls.call(adminService.RaiseFeatureLevel, {}, this.#limits(limits))).featureLevel;
   }
 
   #limits(limits: CallLimits): CallLimits {

@@ -30,8 +30,6 @@ export interface ListConnectionsOptions extends ConnectionSelection, CallLimits 
 export interface ConnectionPage extends StatisticsPage<ConnectionDescription> {
   /** The node ids of the brokers that did not answer. Their connections are missing. */
   readonly unreportedBrokers: readonly number[];
-  /** The node ids of the brokers whose release cannot list connections. Their connections are missing. */
-  readonly outdatedBrokers: readonly number[];
 }
 
 const PAGE_SIZE = { value: 100, min: 1, max: limits.pageSize };
@@ -66,7 +64,7 @@ export class ClientConnections {
   /**
    * Returns a page of the open connections.
    *
-   * @throws QuireError INVALID_SETTING, BROKER_NOT_FOUND; UNSUPPORTED if all brokers run an older release
+   * @throws QuireError INVALID_SETTING, BROKER_NOT_FOUND
    */
   async list(options: ListConnectionsOptions = {}): Promise<ConnectionPage> {
     checkNames("list", options, LIST_NAMES);
@@ -92,17 +90,9 @@ export class ClientConnections {
       pageToken: after,
     };
     const request = { id, nodeId, user, protocol, clientId, topic, contains, ...paging };
-    const page = await this.#metadata.calls
-      .callUpgraded(connectionService.ListConnections, request, callLimits)
-      .catch(explainUnsupported);
-    const { connections, nextPageToken, total, unreportedBrokers, outdatedBrokers } = page;
-    return {
-      items: connections.map(connectionFrom),
-      total,
-      next: nextPageToken || undefined,
-      unreportedBrokers,
-      outdatedBrokers,
-    };
+    const page = await this.#metadata.calls.call(connectionService.ListConnections, request, callLimits);
+    const { connections, nextPageToken, total, unreportedBrokers } = page;
+    return { items: connections.map(connectionFrom), total, next: nextPageToken || undefined, unreportedBrokers };
   }
 
   /**
@@ -115,19 +105,11 @@ export class ClientConnections {
     parseConnectionId(id);
     let mayBeClosed = false;
     try {
-      await this.#metadata.calls.callUpgraded(connectionService.CloseConnection, { id }, callLimits, () => {
+      await this.#metadata.calls.call(connectionService.CloseConnection, { id }, callLimits, () => {
         mayBeClosed = true;
       });
     } catch (error) {
-      if (!(mayBeClosed && error instanceof QuireError && error.reason === "CONNECTION_NOT_FOUND"))
-        explainUnsupported(error);
+      if (!(mayBeClosed && error instanceof QuireError && error.reason === "CONNECTION_NOT_FOUND")) throw error;
     }
   }
-}
-
-function explainUnsupported(error: unknown): never {
-  if (!(error instanceof QuireError) || error.reason !== "UNSUPPORTED") throw error;
-  throw new QuireError("UNSUPPORTED", "the brokers run a release that cannot list or close connections; upgrade them", {
-    cause: error,
-  });
 }

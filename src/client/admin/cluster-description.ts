@@ -2,7 +2,6 @@ import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/br
 import { type DiskHealth, diskHealthOfNumber } from "../../base/cluster/disk-health.ts";
 import { hasListeners, listenersIn } from "../../base/cluster/listener-addresses.ts";
 import { conditionOfNumber, type ReplicaCondition } from "../../base/cluster/replica-condition.ts";
-import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
 import type { DisplayName } from "../../base/topics/display-name.ts";
 import type {
   BrokerDescriptionMessage as BrokerMessage,
@@ -57,7 +56,7 @@ export interface BrokerDescription {
   readonly state: BrokerStateName;
   /**
    * `healthy`, `full`, `hung` or `failing`. A broker with a sick disk hands over its leaderships. Missing if the broker
-   * is not connected, or if the answering broker runs a release before 0.5.0.
+   * is not connected.
    */
   readonly diskHealth?: DiskHealth;
   /** The identity of the broker's data folder. It changes when the broker starts with an empty disk. */
@@ -68,9 +67,8 @@ export interface BrokerDescription {
   readonly leaders: number;
   /**
    * The number of replicas on the broker that are not known to be complete, including that of the cluster metadata.
-   * Missing if the release of the responding broker does not report it.
    */
-  readonly incompleteReplicas?: number;
+  readonly incompleteReplicas: number;
   /**
    * The approximate total number of records that the replicas on the broker lack. Missing if the number is unknown for
    * any replica.
@@ -109,10 +107,9 @@ export interface ClusterDescription {
   readonly underReplicatedPartitions: number;
   /**
    * The number of replicas that are not known to be complete, including those of the cluster metadata. 0 means that
-   * every replica has all records that were committed when the request arrived. Missing if the responding broker runs
-   * an earlier release that does not report it.
+   * every replica has all records that were committed when the request arrived.
    */
-  readonly incompleteReplicas?: number;
+  readonly incompleteReplicas: number;
   /** The first 100 of the replicas that `incompleteReplicas` counts. */
   readonly incomplete: readonly IncompleteReplica[];
   /** The number of partitions that move to other brokers. */
@@ -141,7 +138,8 @@ export const replicaDescription = ({
 export function clusterDescription({
   brokers,
   incomplete,
-  incompleteReplicas,
+  // Absent only in the answer to `skipReplicas`, whose numbers are not used.
+  incompleteReplicas = 0,
   ...rest
 }: DescribeClusterResponse): ClusterDescription {
   return {
@@ -152,9 +150,9 @@ export function clusterDescription({
     partitions: rest.partitions,
     leaderlessPartitions: rest.leaderlessPartitions,
     underReplicatedPartitions: rest.underReplicatedPartitions,
-    ...(incompleteReplicas !== undefined && { incompleteReplicas }),
+    incompleteReplicas,
     movingPartitions: rest.movingPartitions,
-    featureLevel: rest.featureLevel || OLDEST_FEATURE_LEVEL,
+    featureLevel: rest.featureLevel,
     incomplete: incomplete.flatMap(({ topic, partition, replica, display }) =>
       replica === null ? [] : [{ topic, partition, ...replicaDescription(replica), ...(display && { display }) }],
     ),
@@ -163,7 +161,7 @@ export function clusterDescription({
 
 function brokerDescription(broker: BrokerMessage): BrokerDescription {
   const { nodeId, address, peerAddress, rack, alive, incarnation, replicas, leaders } = broker;
-  const { incompleteReplicas, missingRecords, missingBytes, remainingMs, conditions } = broker;
+  const { incompleteReplicas = 0, missingRecords, missingBytes, remainingMs, conditions } = broker;
   const diskHealth = diskHealthOfNumber(broker.diskHealth);
   return {
     nodeId,
@@ -179,7 +177,7 @@ function brokerDescription(broker: BrokerMessage): BrokerDescription {
     ...(broker.machine && { machine: broker.machine }),
     state: brokerStateOfNumber(broker.state) ?? "active",
     ...(diskHealth && { diskHealth }),
-    ...(incompleteReplicas !== undefined && { incompleteReplicas }),
+    incompleteReplicas,
     ...(missingRecords !== undefined && { missingRecords }),
     ...(missingBytes !== undefined && { missingBytes }),
     ...(remainingMs !== undefined && { remainingMs }),

@@ -33,7 +33,7 @@ export interface BrokerStatistics {
   readonly alive: boolean;
   /** `active`, `drained` or `leaving`. */
   readonly state: BrokerStateName;
-  /** `healthy`, `full`, `hung` or `failing`. Missing if the broker is not connected, and before release 0.5.0. */
+  /** `healthy`, `full`, `hung` or `failing`. Missing if the broker is not connected. */
   readonly diskHealth?: DiskHealth;
   /** The address of the broker's console and metrics (`host:port`). Undefined also if the broker serves none. */
   readonly httpAddress: string | undefined;
@@ -73,7 +73,7 @@ export interface BrokerStatistics {
   readonly streams: number | undefined;
   /** Missing if the broker has no object store. */
   readonly store?: StoreStatistics;
-  /** The reading of all stored data. Missing also if the broker runs a release before 0.5.0. */
+  /** The reading of all stored data. Missing if the broker has not reported it. */
   readonly verification?: VerificationStatus;
 }
 
@@ -103,7 +103,7 @@ export interface Problem {
 }
 
 export interface ClusterStatisticsOptions extends CallLimits {
-  /** Only the problems with these values. Brokers before release 0.4.0 return all problems. */
+  /** Only the problems with these values. */
   readonly problems?: Partial<Pick<Problem, "kind" | "topic" | "group">>;
 }
 

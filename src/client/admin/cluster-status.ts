@@ -2,7 +2,6 @@
 
 import { linkProblems } from "../../base/cluster/broken-links.ts";
 import { toQuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { notConnected } from "../../base/refusals.ts";
 import { abortable, pause, withAnySignal } from "../../base/waiting.ts";
 import { callUnary } from "../../wire/call.ts";
@@ -30,7 +29,7 @@ import {
  * one that has answered reaches it. A partition is leaderless only if none of them knows a leader.
  */
 export interface ClusterStatus extends MergedViews, Pick<ClusterStatistics, "shortenedProblemKinds"> {
-  /** What needs attention, the critical problems first. Empty if the brokers run release 0.1.0. */
+  /** What needs attention, the critical problems first. */
   readonly problems: readonly Problem[];
   /** Present if `problems` is incomplete, because a broker that runs has not reported: the reason. */
   readonly problemsUnknown?: string;
@@ -128,7 +127,7 @@ function ifConnected(view: Answer, nodeId: number): Answer {
 
 /** Makes a single attempt. Fails unless the answer is the view of the wanted broker. */
 async function askAt(
-  { options, ports, metadata, connections }: StatusParts,
+  { ports, metadata, connections }: StatusParts,
   address: string,
   request: DescribeClusterRequest,
   { timeoutMs, signal }: Limits,
@@ -136,22 +135,19 @@ async function askAt(
   const deadline = ports.clock.wallMs() + timeoutMs;
   const client = await abortable(connections.ready(address, "control", timeoutMs), signal);
   const response = await callUnary(client, clusterService.DescribeCluster, request, { deadline, signal });
-  // A broker of an older release neither names itself nor passes the request on.
-  const [only, another] = options.direct ? metadata.cache.brokers().filter((one) => one.address === address) : [];
-  const nodeId = response.answeredByNodeId || (another === undefined ? only?.nodeId : undefined);
   // An address that the brokers advertise, such as localhost, may lead to another cluster from here.
   const isOwnCluster = response.clusterId === metadata.cache.clusterId;
-  if (nodeId === undefined || !isOwnCluster || (request.nodeId !== 0 && nodeId !== request.nodeId))
-    throw notConnected(request.nodeId);
-  return { ...viewOf(response), nodeId, address };
+  const isWantedBroker = request.nodeId === 0 || response.answeredByNodeId === request.nodeId;
+  if (!isOwnCluster || !isWantedBroker) throw notConnected(request.nodeId);
+  return { ...viewOf(response), address };
 }
 
 const viewOf = (response: DescribeClusterResponse): BrokerView => ({
   nodeId: response.answeredByNodeId,
   cluster: clusterDescription(response),
   oneWayNodeIds: response.oneWayNodeIds,
-  // An empty list from an older release does not mean that all partitions have leaders.
-  ...(response.highestId > 0 && { ids: { leaderless: response.leaderlessIds, highest: response.highestId } }),
+  leaderlessIds: response.leaderlessIds,
+  highestId: response.highestId,
 });
 
 /**
@@ -175,25 +171,20 @@ async function examine(
 }
 
 async function askForProblems({ metadata }: StatusParts, first: string | undefined, limits: Limits): Promise<Reported> {
-  const { GetClusterStatistics } = statisticsService;
   try {
-    const response = await metadata.calls.callAt(first, GetClusterStatistics, {}, limits).catch((thrown: unknown) => {
-      if (toQuireError(thrown).reason !== "UNSUPPORTED") throw thrown;
-      return metadata.calls.callUpgraded(GetClusterStatistics, {}, limits);
-    });
+    const response = await metadata.calls.callAt(first, statisticsService.GetClusterStatistics, {}, limits);
     const { problems, shortenedProblemKinds } = clusterStatistics(response);
     const unreported = response.brokers.flatMap(({ nodeId, alive, reported }) => (alive && !reported ? nodeId : []));
     return { problems, unreported, ...(shortenedProblemKinds && { shortenedProblemKinds }) };
   } catch (thrown) {
     // The rest of the status matters most when a cluster is in trouble.
-    const { reason, message } = toQuireError(thrown);
-    return { problems: [], unreported: [], ...(reason !== "UNSUPPORTED" && { problemsUnknown: message }) };
+    return { problems: [], unreported: [], problemsUnknown: toQuireError(thrown).message };
   }
 }
 
 /**
  * Only a broker itself knows that it has lost records or damaged data, so the problems are unknown without its report.
- * A busy broker gets a second chance. Releases before 0.5.0 have no such problems.
+ * A busy broker gets a second chance.
  */
 async function completed(
   first: Reported,
@@ -201,9 +192,7 @@ async function completed(
   askAgain: () => Promise<Reported>,
 ): Promise<Omit<Reported, "unreported">> {
   const missingIn = (unreported: readonly number[]): number[] =>
-    brokers.flatMap(({ nodeId, alive, featureLevel = 0 }) =>
-      alive && supports(featureLevel, features.diskHealth) && unreported.includes(nodeId) ? nodeId : [],
-    );
+    brokers.flatMap(({ nodeId, alive }) => (alive && unreported.includes(nodeId) ? nodeId : []));
   const { unreported, ...reported } = missingIn(first.unreported).length === 0 ? first : await askAgain();
   const missing = missingIn(unreported);
   if (missing.length === 0) return reported;

@@ -71,10 +71,7 @@ export class Groups {
     const { prefix = "", withKafka = false, ...limits } = options;
     const own = await this.#list({ namePrefix: prefix, kafka: false }, limits);
     if (!withKafka) return own;
-    // A broker of an older release lists its own groups again.
-    const others = (await this.#list({ namePrefix: prefix, kafka: true }, limits)).filter(
-      ({ kafka }) => kafka !== undefined,
-    );
+    const others = await this.#list({ namePrefix: prefix, kafka: true }, limits);
     return [...own, ...others].sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
   }
 
@@ -160,10 +157,7 @@ export class Groups {
   }
 }
 
-/**
- * A Kafka group has a field of its own, so that a broker of an older release refuses the request instead of changing
- * the Quire group with that name.
- */
+/** A Kafka group has a field of its own, because a Quire group may have the same name. */
 function nameFields(group: string, isKafka: boolean): { readonly group: string } | { readonly kafkaGroup: string } {
   if (isKafka) return { kafkaGroup: group };
   checkGroupName(group);

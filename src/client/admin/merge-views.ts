@@ -10,13 +10,15 @@ import type { Problem } from "./cluster-statistics.ts";
 
 /** The cluster as one broker sees it. */
 export interface BrokerView {
-  /** The broker whose view this is. 0 if it is unknown, because the broker runs an older release. */
+  /** The broker whose view this is. */
   readonly nodeId: number;
   readonly cluster: ClusterDescription;
   /** See `Links`. */
   readonly oneWayNodeIds: readonly number[];
-  /** The ids of the partitions without a leader, and the highest id in this view. Missing from older releases. */
-  readonly ids?: { readonly leaderless: readonly number[]; readonly highest: number };
+  /** The ids of the partitions without a leader. */
+  readonly leaderlessIds: readonly number[];
+  /** The highest id of a partition in this view, which says nothing about newer ones. */
+  readonly highestId: number;
 }
 
 /** The state of the cluster, according to all brokers that have answered. */
@@ -36,14 +38,10 @@ const reached = ({ cluster }: BrokerView): number[] =>
 const hasNewestMetadata = (view: BrokerView): boolean =>
   view.cluster.controllerNodeId !== 0 && reached(view).length > 1;
 
-/** During an upgrade, a broker of the newer release reports more. */
-const ownLevel = (view: BrokerView): number => brokerIn(view, view.nodeId)?.featureLevel ?? 0;
-
 const widestFirst = (a: BrokerView, b: BrokerView): number =>
   Number(hasNewestMetadata(b)) - Number(hasNewestMetadata(a)) ||
   reached(b).length - reached(a).length ||
   Number(b.cluster.controllerNodeId !== 0) - Number(a.cluster.controllerNodeId !== 0) ||
-  ownLevel(b) - ownLevel(a) ||
   a.nodeId - b.nodeId;
 
 /**
@@ -72,9 +70,7 @@ export function connectivityAmong(members: readonly BrokerDescription[], views: 
     oneWayNodeIds: view.oneWayNodeIds.filter(isMember),
   });
   const named = views.filter(({ nodeId }) => isMember(nodeId));
-  const { running, brokenLinks } = connectivityOf(new Map(named.map((view) => [view.nodeId, linksOf(view)])));
-  const unnamed = views.filter(({ nodeId }) => nodeId === 0);
-  return { running: new Set([...running, ...unnamed.flatMap(reached)]), brokenLinks };
+  return connectivityOf(new Map(named.map((view) => [view.nodeId, linksOf(view)])));
 }
 
 /**
@@ -114,18 +110,16 @@ export function mergeViews(examined: Some<BrokerView>, views: readonly BrokerVie
       .filter(({ nodeId }) => best.some((chosen) => chosen.view === view && chosen.broker.nodeId === nodeId))
       .map((replica) => ({ ...replica, condition: corrected(replica.condition) })),
   );
-  const incompleteReplicas = brokers.reduce((sum, broker) => sum + (broker.incompleteReplicas ?? 0), 0);
+  const incompleteReplicas = brokers.reduce((sum, broker) => sum + broker.incompleteReplicas, 0);
   return {
     ...first,
     controllerNodeId,
     brokers,
     leaderlessPartitions,
-    ...(first.incompleteReplicas !== undefined && {
-      incompleteReplicas,
-      underReplicatedPartitions: Math.min(first.underReplicatedPartitions, incompleteReplicas),
-    }),
+    incompleteReplicas,
+    underReplicatedPartitions: Math.min(first.underReplicatedPartitions, incompleteReplicas),
     incomplete: incomplete.slice(0, INCOMPLETE_LISTED_MAX),
-    answeredBy: views.flatMap(({ nodeId }) => nodeId || []).sort((a, b) => a - b),
+    answeredBy: views.map(({ nodeId }) => nodeId).sort((a, b) => a - b),
     brokenLinks,
   };
 }
@@ -151,28 +145,20 @@ function bestExamination(
   for (const view of others) {
     const broker = brokerIn(view, inFirst.nodeId);
     // A view with older metadata has not examined the newest replicas.
-    if (broker?.alive !== true || broker.incompleteReplicas === undefined || broker.replicas < inFirst.replicas)
-      continue;
-    const isBetter = !best.broker.alive || broker.incompleteReplicas < (best.broker.incompleteReplicas ?? 0);
+    if (broker?.alive !== true || broker.replicas < inFirst.replicas) continue;
+    const isBetter = !best.broker.alive || broker.incompleteReplicas < best.broker.incompleteReplicas;
     if (isBetter) best = { view, broker };
   }
   return best;
 }
 
 function countLeaderless(first: BrokerView, others: readonly BrokerView[]): number {
-  let ids = first.ids?.leaderless;
-  let count = first.cluster.leaderlessPartitions;
+  let ids = first.leaderlessIds;
   for (const other of others) {
-    if (ids !== undefined && other.ids !== undefined) {
-      const leaderless = new Set(other.ids.leaderless);
-      const { highest } = other.ids;
-      ids = ids.filter((id) => id > highest || leaderless.has(id));
-      count = Math.min(count, ids.length);
-    } else if (other.cluster.partitions === first.cluster.partitions) {
-      count = Math.min(count, other.cluster.leaderlessPartitions);
-    }
+    const leaderless = new Set(other.leaderlessIds);
+    ids = ids.filter((id) => id > other.highestId || leaderless.has(id));
   }
-  return count;
+  return ids.length;
 }
 
 /** Whether the merged views leave a problem standing, which one broker has derived from its own, older view. */

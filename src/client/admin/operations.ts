@@ -1,10 +1,8 @@
 import { type BrokerStateName, brokerStateNumber } from "../../base/cluster/broker-state.ts";
 import type { RequestedVerification, VerificationStatus } from "../../base/cluster/verification-status.ts";
 import { QuireError, toQuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { limits as bounds } from "../../base/limits.ts";
 import type { Clock } from "../../base/ports.ts";
-import { featureRefusal } from "../../base/refusals.ts";
 import { Backoff } from "../../base/retry.ts";
 import { shown } from "../../base/shown.ts";
 import { pause } from "../../base/waiting.ts";
@@ -78,7 +76,7 @@ const POLL_MS_MAX = 1_000;
 /**
  * Drains and removes brokers, and moves partitions. A change resolves when the cluster has stored it. The cluster then
  * carries it out, even if this client or the controller ends; `waitForBroker` and `waitForMoves` wait for that. All
- * methods can be repeated without harm, and throw FEATURE_LEVEL_UNSUPPORTED below feature level 6.
+ * methods can be repeated without harm.
  */
 export class Operations {
   readonly #metadata: Metadata;
@@ -260,7 +258,7 @@ export class Operations {
    * Lets the given brokers, or all, read their stored data now and repair damage. A cycle that is running ends first.
    * A broker that does not answer has an `error` in the result. `Statistics.cluster` shows the progress.
    *
-   * @throws QuireError BROKER_NOT_FOUND; FEATURE_LEVEL_UNSUPPORTED below feature level 11
+   * @throws QuireError BROKER_NOT_FOUND
    */
   async startVerification(
     options: CallLimits & { readonly brokers?: readonly number[] } = {},
@@ -313,18 +311,10 @@ export class Operations {
     request: Init<Request>,
     { timeoutMs, signal }: CallLimits,
   ): Promise<Response> {
-    try {
-      return await this.#metadata.calls.call(method, request, {
-        timeoutMs: timeoutMs ?? this.#adminTimeoutMs,
-        ...(signal !== undefined && { signal }),
-      });
-    } catch (error) {
-      const { featureLevel } = this.#metadata.cache;
-      // A broker of an older release does not know the service.
-      const isOld =
-        error instanceof QuireError && error.reason === "UNSUPPORTED" && !supports(featureLevel, features.operations);
-      throw isOld ? featureRefusal(features.operations, featureLevel) : error;
-    }
+    return await this.#metadata.calls.call(method, request, {
+      timeoutMs: timeoutMs ?? this.#adminTimeoutMs,
+      ...(signal !== undefined && { signal }),
+    });
   }
 
   async #poll<Progress>(

@@ -1,7 +1,5 @@
 import type { AccessRule, CredentialKind, Quota } from "../../base/access/access.ts";
 import { QuireError, type Reason } from "../../base/errors.ts";
-import { features } from "../../base/feature-level.ts";
-import { featureRefusal } from "../../base/refusals.ts";
 import type { SetUserRequest } from "../../wire/generated/messages.ts";
 import type { Init } from "../../wire/messages/messages.ts";
 import type { UnaryMethod } from "../../wire/method.ts";
@@ -23,7 +21,7 @@ export interface CreateUserOptions extends CallLimits {
   /** Default: none. The user can then log in with a token or a certificate. */
   readonly password?: string;
   readonly roles?: readonly string[];
-  /** For copies of a user: see `UserDescription.notes`. Needs feature level 10. */
+  /** For copies of a user: see `UserDescription.notes`. */
   readonly notes?: Readonly<Record<string, string>>;
 }
 
@@ -37,7 +35,7 @@ export interface UpdateUserOptions extends CallLimits {
   readonly keepOldPasswordMs?: number;
   /** Replaces all roles. */
   readonly roles?: readonly string[];
-  /** Sets these notes, or removes those with an empty text. Needs feature level 10. */
+  /** Sets these notes, or removes those with an empty text. */
   readonly notes?: Readonly<Record<string, string>>;
 }
 
@@ -48,8 +46,7 @@ export interface CreateTokenOptions extends CallLimits {
   /** The time in milliseconds for which the token is valid. Default: until it is deleted. */
   readonly lifetimeMs?: number;
   /**
-   * Creates an access key, which only RocketMQ clients can use. They take its `id` and its `secret`. Needs feature
-   * level 9.
+   * Creates an access key, which only RocketMQ clients can use. They take its `id` and its `secret`.
    */
   readonly accessKey?: boolean;
 }
@@ -70,8 +67,7 @@ const PAGE_SIZE = 1_000;
 
 /**
  * Administers users, API tokens, access rules and quotas. `Quire.security` is this object. Its methods reject with
- * PERMISSION_DENIED if the client's user lacks the right, and changes reject with FEATURE_LEVEL_UNSUPPORTED before the
- * cluster is upgraded.
+ * PERMISSION_DENIED if the client's user lacks the right.
  */
 export class Security {
   readonly #calls: Calls;
@@ -90,7 +86,7 @@ export class Security {
 
   /** Returns the user as which this client is logged in, and its rights. */
   async caller(limits: CallLimits = {}): Promise<Caller> {
-    const { user, roles, credential, unrestricted, rules } = await this.#calls.callUpgraded(
+    const { user, roles, credential, unrestricted, rules } = await this.#calls.call(
       securityService.GetCaller,
       {},
       limits,
@@ -172,11 +168,6 @@ export class Security {
         );
       },
     );
-    if (accessKey && !present(token).accessKey) {
-      // An older broker has ignored the field, and created an API token.
-      await this.deleteToken(present(token).id, { user, ...this.#limits(options) });
-      throw featureRefusal(features.accessKeys, "a broker runs a release without them");
-    }
     return Object.defineProperty(tokenDescription(present(token)), "secret", { value: secret }) as CreatedToken;
   }
 
@@ -286,9 +277,7 @@ export class Security {
     request: Init<Request>,
     limits: CallLimits,
   ): Promise<Page[]> {
-    return allPages((pageToken) =>
-      this.#calls.callUpgraded(method, { ...request, pageSize: PAGE_SIZE, pageToken }, limits),
-    );
+    return allPages((pageToken) => this.#calls.call(method, { ...request, pageSize: PAGE_SIZE, pageToken }, limits));
   }
 
   #limits({ timeoutMs = this.#options.adminTimeoutMs, signal }: CallLimits): CallLimits {

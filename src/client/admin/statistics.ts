@@ -1,4 +1,3 @@
-import { QuireError } from "../../base/errors.ts";
 import type { ClusterLoad } from "../../base/load/load-source.ts";
 import { checkGroupName, checkQueueGroupName, checkTopicName } from "../../base/names.ts";
 import { PARTY_COUNT, type TopicTraffic } from "../../base/traffic/topic-traffic.ts";
@@ -45,42 +44,29 @@ export class Statistics {
   async cluster({ problems = {}, ...limits }: ClusterStatisticsOptions = {}): Promise<ClusterStatistics> {
     checkNames("problems", problems, ["kind", "topic", "group"]);
     const request = { problemKind: problems.kind, problemTopic: problems.topic, problemGroup: problems.group };
-    return clusterStatistics(
-      await this.#metadata.calls.callUpgraded(statisticsService.GetClusterStatistics, request, limits),
-    );
+    return clusterStatistics(await this.#metadata.calls.call(statisticsService.GetClusterStatistics, request, limits));
   }
 
   /**
    * Returns who causes the load: the busiest users, connections and kinds of background work. The first call takes a
    * second, because brokers measure only while somebody asks.
-   *
-   * @throws QuireError UNSUPPORTED if all brokers run an older release
    */
   async load(limits: CallLimits = {}): Promise<ClusterLoad> {
-    try {
-      return clusterLoadFrom(await this.#metadata.calls.callUpgraded(statisticsService.GetLoad, {}, limits));
-    } catch (cause) {
-      if (!(cause instanceof QuireError) || cause.reason !== "UNSUPPORTED") throw cause;
-      throw new QuireError("UNSUPPORTED", "the brokers run a release that does not measure its load; upgrade them", {
-        cause,
-      });
-    }
+    return clusterLoadFrom(await this.#metadata.calls.call(statisticsService.GetLoad, {}, limits));
   }
 
   /**
    * Returns who writes and who reads a topic, in all protocols. `partiesMax` is the number of writers, and of readers,
    * that are named: 1 to 50, by default 6. The others are summed by protocol, unless one is alone.
    *
-   * @throws QuireError TOPIC_NOT_FOUND, INVALID_NAME, INVALID_SETTING; UNSUPPORTED if all brokers run an older release
+   * @throws QuireError TOPIC_NOT_FOUND, INVALID_NAME, INVALID_SETTING
    */
   async traffic(topic: string, options: CallLimits & { readonly partiesMax?: number } = {}): Promise<TopicTraffic> {
     checkTopicName(topic);
     checkNames("traffic", options, ["partiesMax", "timeoutMs", "signal"]);
     const { partiesMax = PARTY_COUNT.value, ...limits } = options;
     const request = { topic, maxParties: checkNumber("partiesMax", partiesMax, PARTY_COUNT) };
-    return topicTrafficFrom(
-      await this.#metadata.calls.callUpgraded(statisticsService.GetTopicTraffic, request, limits),
-    );
+    return topicTrafficFrom(await this.#metadata.calls.call(statisticsService.GetTopicTraffic, request, limits));
   }
 
   /**
@@ -104,7 +90,7 @@ export class Statistics {
       pageToken: after,
       order: codeOf(TopicOrderCode, order),
     };
-    const { topics, total, nextPageToken, derived } = await this.#metadata.calls.callUpgraded(
+    const { topics, total, nextPageToken, derived } = await this.#metadata.calls.call(
       statisticsService.ListTopicStatistics,
       request,
       limits,
@@ -122,7 +108,7 @@ export class Statistics {
     checkTopicName(topic);
     const request = { topic, pageSize: PAGE_SIZE.max };
     const pages = await allPages((pageToken) =>
-      this.#metadata.calls.callUpgraded(statisticsService.ListPartitionStatistics, { ...request, pageToken }, limits),
+      this.#metadata.calls.call(statisticsService.ListPartitionStatistics, { ...request, pageToken }, limits),
     );
     return pages.flatMap(({ partitions }) => partitions.map(partitionStatistics));
   }
@@ -148,7 +134,7 @@ export class Statistics {
       pageToken: after,
       order: codeOf(GroupOrderCode, order),
     };
-    const { groups, total, nextPageToken } = await this.#metadata.calls.callUpgraded(
+    const { groups, total, nextPageToken } = await this.#metadata.calls.call(
       statisticsService.ListGroupStatistics,
       request,
       limits,
@@ -170,7 +156,7 @@ export class Statistics {
       pageToken: after,
       order: codeOf(QueueOrderCode, order),
     };
-    const { queues, total, nextPageToken } = await this.#metadata.calls.callUpgraded(
+    const { queues, total, nextPageToken } = await this.#metadata.calls.call(
       statisticsService.ListQueueStatistics,
       request,
       limits,
@@ -189,7 +175,7 @@ export class Statistics {
     { durationMs = DURATION_MS.value, ...limits }: CallLimits & { readonly durationMs?: number } = {},
   ): Promise<History> {
     const request = { ...subjectOf(subject), durationMs: checkNumber("durationMs", durationMs, DURATION_MS) };
-    return historyOf(await this.#metadata.calls.callUpgraded(statisticsService.GetHistory, request, limits));
+    return historyOf(await this.#metadata.calls.call(statisticsService.GetHistory, request, limits));
   }
 }
 

@@ -42,8 +42,7 @@ export interface TopicSettings {
   readonly batchBytesMax?: number;
   /**
    * The maximum size of a record in bytes, with its key and headers. 1 KiB to 17 MiB, or 0 (default) for the limit of
-   * the brokers, which is at most 1 MiB. A batch may exceed `batchBytesMax` as far as the largest record needs. Needs
-   * feature level 9.
+   * the brokers, which is at most 1 MiB. A batch may exceed `batchBytesMax` as far as the largest record needs.
    */
   readonly recordBytesMax?: number;
   /**
@@ -63,7 +62,7 @@ export interface TopicSettings {
   /**
    * Whether records are uploaded to the cluster's object store (`tiering.store`). Uploaded records stay readable when
    * this is turned off. `retentionMs` and `retentionBytes` apply to both tiers together. Default: false. A description
-   * lacks the setting if the topic was never tiered. Needs feature level 9.
+   * lacks the setting if the topic was never tiered.
    */
   readonly tiered?: boolean;
   /**
@@ -79,7 +78,7 @@ export interface TopicSettings {
   /**
    * Determines the timestamp of new records. A description lacks the setting if it was never set.
    * - `create` (default): the one that the producer sets.
-   * - `append`: the time at which the leader accepts the record, like Kafka's `LogAppendTime`. Needs feature level 9.
+   * - `append`: the time at which the leader accepts the record, like Kafka's `LogAppendTime`.
    */
   readonly timestampType?: "create" | "append";
 }
@@ -111,8 +110,7 @@ export interface UpdateTopicOptions extends CallLimits {
   readonly partitions?: number;
   /**
    * Whether the records of each key stay in order when the key moves to a new partition. `partitions` must then be a
-   * multiple of the present number. The call resolves when all new partitions accept records. Default: false. Needs
-   * feature level 10.
+   * multiple of the present number. The call resolves when all new partitions accept records. Default: false.
    */
   readonly keepOrder?: boolean;
   /**
@@ -143,7 +141,7 @@ export interface PartitionDescription {
   readonly term: number;
   /**
    * The condition of each replica, in the order of `replicas`. Present only if `DescribeTopicOptions.replicaStates` was
-   * true. Also missing if the responding broker runs an earlier release that does not report it.
+   * true.
    */
   readonly replicaStates?: readonly ReplicaDescription[];
   /**

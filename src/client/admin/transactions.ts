@@ -48,9 +48,8 @@ export class Transactions {
     this.#adminTimeoutMs = adminTimeoutMs;
   }
 
-  /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
   async list(limits: CallLimits = {}): Promise<TransactionList> {
-    const answer = await this.#metadata.calls.callUpgraded(transactionService.ListTransactions, {}, limits);
+    const answer = await this.#metadata.calls.call(transactionService.ListTransactions, {}, limits);
     const { transactions, total, unreportedBrokers, recentlyEnded, holdMsP50, holdMsP99 } = answer;
     return {
       open: transactions.map(
@@ -77,7 +76,7 @@ export class Transactions {
    * before. Take `id` from `list`: the abort also ends all lower epochs of the producer, even those that have not begun
    * yet.
    *
-   * @throws QuireError INVALID_FIELD, PRODUCER_NOT_FOUND, FEATURE_LEVEL_UNSUPPORTED
+   * @throws QuireError INVALID_FIELD, PRODUCER_NOT_FOUND
    */
   async abort(id: string, limits: CallLimits = {}): Promise<"aborted" | "committed"> {
     const [, producerId, epoch] = ID.exec(id)?.map(Number) ?? [];

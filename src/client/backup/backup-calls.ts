@@ -1,7 +1,6 @@
 import { authorshipIn, type WithAuthorship } from "../../base/access/authors.ts";
 import { groupBy } from "../../base/algorithms/group-by.ts";
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { normalFilter } from "../../base/filters/filter.ts";
 import { backupLimits, kafkaGroupLimits, limits } from "../../base/limits.ts";
 import type { RenameTopic } from "../../base/queues/flow-link.ts";
@@ -15,7 +14,7 @@ import type {
   ExportJobDetailsResponse,
   ScheduleMessage,
 } from "../../wire/generated/messages.ts";
-import { adminService, backupService, clusterService, groupService, queueService } from "../../wire/services.ts";
+import { adminService, backupService, groupService, queueService } from "../../wire/services.ts";
 import { fromStatus, isGrpcLimit } from "../../wire/status.ts";
 import { type GroupPartitionDescription, partitionDescription } from "../admin/group-description.ts";
 import { type TopicDescription, topicDescription } from "../admin/topic-description.ts";
@@ -97,17 +96,6 @@ export class BackupCalls {
   of<Calls>(callsClass: new (client: BackupClient) => Calls): Calls {
     if (!this.#ofProtocols.has(callsClass)) this.#ofProtocols.set(callsClass, new callsClass(this.#client));
     return this.#ofProtocols.get(callsClass) as Calls;
-  }
-
-  get featureLevel(): number {
-    return this.#client.metadata.cache.featureLevel;
-  }
-
-  /** Asks a broker, because `featureLevel` may be older than an upgrade. */
-  async currentLevel(): Promise<number> {
-    return (
-      (await this.#client.metadata.calls.call(clusterService.GetMetadata, { pageSize: 1 })).metadata?.featureLevel || 1
-    );
   }
 
   /** Asks the controller first, because another broker may not know the newest topics and partitions yet. */
@@ -261,14 +249,12 @@ export class BackupCalls {
     return { ...page, batches: storedBatches(page.batches) };
   }
 
-  /** Empty below feature level 7. */
   async kafkaGroups(): Promise<{ readonly name: string; readonly members: number }[]> {
     const request = { kafka: true, pageSize: limits.pageSize };
     const pages = await allPages((pageToken) =>
       this.#leaders.repeat(() => this.#client.metadata.calls.call(groupService.ListGroups, { ...request, pageToken })),
     );
-    // A broker of an older release lists its own groups instead.
-    return pages.flatMap(({ groups }) => groups.filter(({ kafka }) => kafka !== null));
+    return pages.flatMap(({ groups }) => groups);
   }
 
   /**
@@ -313,14 +299,11 @@ export class BackupCalls {
     }
   }
 
-  /**
-   * Returns the errors of single partitions. The group must have no members. Leaves out the metadata below feature
-   * level 10.
-   */
+  /** Returns the errors of single partitions. The group must have no members. */
   async setKafkaOffsets(kafkaGroup: string, positions: readonly KafkaPosition[]): Promise<QuireError[]> {
     const errors: QuireError[] = [];
     for (const [topic, rest] of groupBy(positions, (position) => position.topic)) {
-      const hasMetadata = supports(this.featureLevel, features.exactCopies) && rest.some(({ metadata }) => metadata);
+      const hasMetadata = rest.some(({ metadata }) => metadata);
       while (rest.length > 0) {
         const own = rest.splice(0, hasMetadata ? kafkaGroupLimits.offsetMetadataAtOnce : rest.length);
         const kafkaMetadata = hasMetadata ? own.map(({ metadata = "" }) => metadata) : [];
@@ -343,9 +326,8 @@ export class BackupCalls {
     return errors;
   }
 
-  /** Asks the controller first, like `topics`. Empty below feature level 9. */
+  /** Asks the controller first, like `topics`. */
   async shareConfigs(): Promise<ShareGroupConfigs[]> {
-    if (!supports(await this.currentLevel(), features.shareGroups)) return [];
     const { calls, cache } = this.#client.metadata;
     const pages = await allPages((pageToken) =>
       calls.callAt(

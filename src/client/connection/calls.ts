@@ -35,8 +35,6 @@ const PATIENCE_GROWTH = 8;
 
 interface Attempts {
   readonly onOutcomeUnknown?: (() => void) | undefined;
-  /** Collects the addresses of brokers that do not know the method. Without it, the first such broker ends the call. */
-  readonly older?: Set<string>;
   /** The address for the first attempt. */
   readonly first?: string | undefined;
   readonly purpose?: Purpose | undefined;
@@ -98,19 +96,6 @@ export class Calls {
   }
 
   /**
-   * Like `call`, for a request that brokers of older releases do not know. During an upgrade, a broker that knows it
-   * answers.
-   */
-  callUpgraded<Request, Response>(
-    method: UnaryMethod<Request, Response>,
-    request: Init<Request>,
-    limits: CallLimits = {},
-    onOutcomeUnknown?: () => void,
-  ): Promise<Response> {
-    return this.#call(method, request, limits, { older: new Set(), onOutcomeUnknown });
-  }
-
-  /**
    * Like `call`, for a long poll or a request with much data that may be repeated. The first attempt goes to the broker
    * at `address`, which saves the forwarding.
    */
@@ -143,7 +128,7 @@ export class Calls {
     limits: CallLimits,
     attempts: Attempts & { readonly signal: AbortSignal },
   ): Promise<Response> {
-    const { onOutcomeUnknown, older, first, purpose = "control", isLong = false, signal } = attempts;
+    const { onOutcomeUnknown, first, purpose = "control", isLong = false, signal } = attempts;
     const { waits } = this.#connections;
     const { clock, random } = this.#ports;
     const deadlineMs = clock.monotonicMs() + (limits.timeoutMs ?? this.#options.requestTimeoutMs);
@@ -153,7 +138,7 @@ export class Calls {
     for (let attempt = 1; ; attempt++) {
       limits.signal?.throwIfAborted();
       if (this.#closing.aborted) throw closedError();
-      const addresses = without(this.#addresses(), older);
+      const addresses = this.#addresses();
       const address = (attempt === 1 ? first : undefined) ?? this.#choose(addresses, failedAddress);
       const terms = {
         address,
@@ -180,10 +165,6 @@ export class Calls {
         failedAddress = address;
         if (error instanceof BrokerLeftError && isSent) patience *= PATIENCE_GROWTH;
         if (this.#preferred === address) this.#preferred = undefined;
-        if (error.reason === "UNSUPPORTED" && older !== undefined && addresses.length > 1) {
-          older.add(address);
-          continue;
-        }
         // If a broker is unreachable, there is no pause before the next attempt, which usually goes to another broker.
         // After as many attempts as there are brokers, every retry follows a pause.
         const delayMs =
@@ -225,12 +206,6 @@ const hasUnavailableParts = (response: unknown): boolean =>
   (response as { readonly answers?: readonly { readonly error: { readonly code: number } | null }[] }).answers?.some(
     ({ error }) => error?.code === GrpcStatus.UNAVAILABLE,
   ) === true;
-
-/** Returns the addresses that are not excluded, or the first address if none is left because brokers were removed. */
-function without(addresses: readonly string[], excluded: ReadonlySet<string> | undefined): readonly string[] {
-  const others = excluded === undefined ? addresses : addresses.filter((address) => !excluded.has(address));
-  return others.length > 0 ? others : addresses.slice(0, 1);
-}
 
 const outcomeUnknown = (cause: QuireError): QuireError =>
   new QuireError(

@@ -1,27 +1,20 @@
-import { type Feature, features, supports } from "../../base/feature-level.ts";
-import { requireFeature } from "../../base/refusals.ts";
-import { clusterService } from "../../wire/services.ts";
-import type { CallLimits } from "./calls.ts";
-import type { Metadata } from "./metadata.ts";
+import { QuireError } from "../../base/errors.ts";
+import { FEATURE_LEVEL_MIN } from "../../base/feature-level.ts";
 
 /**
- * Returns the feature level. Asks the cluster if the known one lacks the feature, because it may just have been raised.
+ * Returns the refusal of a cluster whose feature level is too low. Its brokers would ignore the fields that they do not
+ * know, and run a delayed job at once, for example. No other code of the client or the tools checks a level.
  *
+ * @param level as in the metadata, where 0 stands for the levels 1 and 2
  * @internal
  */
-export async function levelFor({ calls, cache }: Metadata, feature: Feature, limits: CallLimits): Promise<number> {
-  if (supports(cache, feature)) return cache.featureLevel;
-  return (await calls.call(clusterService.GetMetadata, { pageSize: 1 }, limits)).metadata?.featureLevel || 1;
-}
-
-/**
- * Refuses job options that the cluster's feature level lacks. A broker of an earlier release would ignore the new
- * fields.
- *
- * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
- * @internal
- */
-export async function checkJobFeatures(metadata: Metadata, what: string, limits: CallLimits): Promise<void> {
-  const featureLevel = await levelFor(metadata, features.jobFeatures, limits);
-  requireFeature(featureLevel, features.jobFeatures, `${what} need`);
+export function checkLevel(level: number, address: string): QuireError | undefined {
+  if (level >= FEATURE_LEVEL_MIN) return undefined;
+  return new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `the cluster at ${address} has feature level ${level || "1 or 2"}, ` +
+      `and this client needs level ${FEATURE_LEVEL_MIN}; ` +
+      "upgrade the cluster, or use the client or quire command of the cluster's release",
+    { details: { featureLevel: FEATURE_LEVEL_MIN } },
+  );
 }

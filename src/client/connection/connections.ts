@@ -154,8 +154,7 @@ export class Connections {
    */
   async #checkCredential({ client }: Connection, deadline: number): Promise<void> {
     const failure = await callUnary(client, securityService.GetCaller, {}, { deadline }).catch(toQuireError);
-    // Other failures say nothing about the credential: an older release does not know the method, and a quota can delay
-    // it.
+    // Other failures say nothing about the credential: a quota can delay the call, for example.
     if (failure instanceof QuireError && failure.status === "UNAUTHENTICATED") throw failure;
   }
 

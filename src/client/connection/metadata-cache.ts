@@ -1,4 +1,3 @@
-import { features, supports } from "../../base/feature-level.ts";
 import type { Clock } from "../../base/ports.ts";
 import { type Growth, mergeGrowths } from "../../base/topics/growth.ts";
 import type {
@@ -52,8 +51,6 @@ export class MetadataCache {
   /** Whether the watched broker knows a controller now. `controllerNodeId` may be that of an earlier message. */
   hasController = false;
   limits: ClientLimitsMessage | undefined;
-  /** The highest feature level that a broker has reported. 0 if none has, because older releases do not. */
-  featureLevel = 0;
   readonly #brokers = new Map<number, BrokerMetadataMessage>();
   readonly #topics = new Map<string, TopicRoute>();
   /**
@@ -81,7 +78,6 @@ export class MetadataCache {
     this.clusterId = snapshot.clusterId;
     this.controllerNodeId = snapshot.controllerNodeId;
     this.hasController = snapshot.controllerNodeId !== 0;
-    this.featureLevel = Math.max(this.featureLevel, snapshot.featureLevel);
     if (snapshot.limits !== null) this.limits = snapshot.limits;
     this.#replaceBrokers(snapshot.brokers);
     const names = new Set(snapshot.topics.map((topic) => topic.name));
@@ -106,7 +102,6 @@ export class MetadataCache {
   applyDelta(delta: WatchMetadataResponseDelta): void {
     if (delta.controllerNodeId !== 0) this.controllerNodeId = delta.controllerNodeId;
     this.hasController = delta.controllerNodeId !== 0;
-    this.featureLevel = Math.max(this.featureLevel, delta.featureLevel);
     if (delta.brokers.length > 0) this.#replaceBrokers(delta.brokers);
     for (const name of delta.deletedTopics) this.forgetTopic(name);
     for (const topic of delta.topics) this.#confirm(topic);
@@ -182,8 +177,7 @@ export class MetadataCache {
   nearFollower(topic: string, partition: number): string | undefined {
     const leader = this.#topics.get(topic)?.partitions[partition];
     const isNear = (nodeId: number): boolean => this.#brokers.get(nodeId)?.rack === this.#rack;
-    if (!supports(this.featureLevel, features.followerReads) || leader === undefined || isNear(leader.nodeId))
-      return undefined;
+    if (leader === undefined || isNear(leader.nodeId)) return undefined;
     const replicas = this.#replicas.get(topic)?.[partition];
     const near = replicas?.find((nodeId) => isNear(nodeId) && this.#brokers.get(nodeId)?.alive);
     return near === undefined ? undefined : this.address(near);

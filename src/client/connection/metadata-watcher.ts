@@ -8,6 +8,7 @@ import { isRefusal } from "../access/refusal.ts";
 import type { ClientOptions } from "../options/connect-options.ts";
 import type { ClientPorts } from "../shared/client-ports.ts";
 import { type BrokerLeftError, othersInTurn } from "./broker-waits.ts";
+import { checkLevel } from "./check-level.ts";
 import { type Connections, closedError } from "./connections.ts";
 import { LeaderSearch } from "./leader-search.ts";
 import type { MetadataCache } from "./metadata-cache.ts";
@@ -268,17 +269,19 @@ export class MetadataWatcher {
     return { topics: this.#isForAllTopics ? [] : [...this.#topics], namedOnly: !this.#isForAllTopics };
   }
 
-  /** Applies a response to the cache. Returns an error if the broker belongs to another cluster. */
+  /** Applies a response to the cache. Returns an error if the broker's cluster is another one, or too old. */
   #apply(response: WatchMetadataResponse, address: string): QuireError | undefined {
     const { cache, onChange } = this.#parts;
     if (response.change === "snapshot") {
-      const { clusterId } = response.snapshot;
+      const { clusterId, featureLevel } = response.snapshot;
       if (cache.clusterId !== "" && cache.clusterId !== clusterId) {
         return new QuireError(
           "CLUSTER_MISMATCH",
           `broker at ${address} belongs to cluster ${clusterId}, the other brokers to ${cache.clusterId}`,
         );
       }
+      const refusal = checkLevel(featureLevel, address);
+      if (refusal !== undefined) return refusal;
       cache.applySnapshot(response.snapshot);
     } else if (response.change === "delta") {
       cache.applyDelta(response.delta);

@@ -1,7 +1,6 @@
-import { QuireError, toQuireError } from "../../base/errors.ts";
-import { features } from "../../base/feature-level.ts";
+import { QuireError, type Reason, toQuireError } from "../../base/errors.ts";
 import { WRONG_PORT } from "../../base/port-directory.ts";
-import { requireFeature, topicNotFound } from "../../base/refusals.ts";
+import { topicNotFound } from "../../base/refusals.ts";
 import { abortable, pause } from "../../base/waiting.ts";
 import type { TopicMetadataMessage } from "../../wire/generated/messages.ts";
 import type { Init, PartitionLeaderMessage } from "../../wire/messages/messages.ts";
@@ -21,6 +20,8 @@ import { MetadataWatcher } from "./metadata-watcher.ts";
  */
 const LOOKUP_MS = 1_000;
 const LOOKUP_RETRY_MS = 100;
+/** Besides a refusal, these failures end `start` at once, because another broker would not help. */
+const FINAL_REASONS: ReadonlySet<Reason> = new Set(["CREDENTIALS_REQUIRED", "FEATURE_LEVEL_UNSUPPORTED"]);
 
 export const topicReplaced = (topic: string): QuireError =>
   new QuireError(
@@ -76,8 +77,8 @@ export class Metadata {
   /**
    * Begins to watch the metadata. Resolves after the first snapshot.
    *
-   * @throws QuireError if no snapshot arrives within `connectTimeoutMs`; immediately if the client is refused, or the
-   *   function for its secret fails
+   * @throws QuireError if no snapshot arrives within `connectTimeoutMs`; immediately if the client is refused, the
+   *   function for its secret fails, or the cluster's feature level is too low
    */
   async start(signal?: AbortSignal): Promise<void> {
     const { connectTimeoutMs, brokers } = this.#options;
@@ -92,7 +93,7 @@ export class Metadata {
             reject(new QuireError("INVALID_SETTING", message, { details: { option: "brokers" } }));
           return;
         }
-        if (isRefusal(error) || error.reason === "CREDENTIALS_REQUIRED") reject(error);
+        if (isRefusal(error) || FINAL_REASONS.has(error.reason)) reject(error);
         // A broker that is down must not hide why another one cannot be used.
         if (failure?.reason !== "TLS_FAILED") failure = error;
       });
@@ -104,14 +105,8 @@ export class Metadata {
         Promise.race([snapshot.then(() => true), timeout.then(() => false)]),
         signal ?? this.#closing,
       );
-      // A broker of an earlier release would ignore the destination of a call, and refuse it for ever.
-      if (isConnected && !this.#options.direct) requireFeature(this.cache, features.relay);
       if (isConnected) return;
-      // A broker of an earlier release does not explain its ports.
-      const isPeerPort = failure?.reason === "UNSUPPORTED";
-      const why = isPeerPort
-        ? "this port is for other brokers (peerListen); clients use another one (listen)"
-        : (failure?.message ?? "no response");
+      const why = failure?.message ?? "no response";
       throw new QuireError(
         failure?.reason ?? "BROKER_UNREACHABLE",
         `no broker of ${brokers.join(", ")} answered within ${connectTimeoutMs} ms (connectTimeoutMs): ` +

@@ -1,14 +1,11 @@
 import type { ClientReadableStream } from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.ts";
-import { features } from "../../base/feature-level.ts";
-import { requireFeature } from "../../base/refusals.ts";
 import { openServerStream } from "../../wire/call.ts";
 import type { AppendRequest, AppendResponse, FollowRequest } from "../../wire/generated/messages.ts";
 import type { Init } from "../../wire/messages/messages.ts";
 import type { ServerStreamMethod } from "../../wire/method.ts";
 import { fetchService, produceService } from "../../wire/services.ts";
 import type { Calls } from "./calls.ts";
-import { levelFor } from "./check-level.ts";
 import type { Connections } from "./connections.ts";
 import type { Metadata } from "./metadata.ts";
 
@@ -45,9 +42,6 @@ export class PlainCalls {
   async append(request: Init<AppendRequest>, signal: AbortSignal): Promise<AppendResponse> {
     const limits = { signal, timeoutMs: APPEND_MS };
     const isKeyed = request.idempotencyKey !== undefined;
-    // A broker of an earlier release would ignore the key.
-    if (isKeyed)
-      requireFeature(await levelFor(this.#metadata, features.idempotencyKeys, limits), features.idempotencyKeys);
     return await this.calls.call(produceService.Append, request, limits, () => {
       if (!isKeyed)
         throw new QuireError(

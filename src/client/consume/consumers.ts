@@ -1,6 +1,4 @@
 import { QuireError } from "../../base/errors.ts";
-import { features } from "../../base/feature-level.ts";
-import { requireFeature } from "../../base/refusals.ts";
 import { closedError } from "../connection/connections.ts";
 import { sendDeadLetter } from "../handlers/dead-letters.ts";
 import type { Handler, TransactionalContext } from "../handlers/handler.ts";
@@ -49,7 +47,6 @@ export class Consumers {
     // Rejects if a topic does not exist. Otherwise, a missing dead-letter topic would be noticed only after a record
     // has failed in every attempt.
     await Promise.all(needed.map((topic) => this.#parts.metadata.topic(topic, signal === undefined ? {} : { signal })));
-    if (options.isTransactional) requireFeature(this.#parts.metadata.cache, features.transactions);
     if (this.#isClosed || this.#parts.closing.aborted) throw closedError();
     const parts: ConsumerParts = {
       ...this.#parts,

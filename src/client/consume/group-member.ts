@@ -2,7 +2,6 @@ import type * as grpc from "@grpc/grpc-js";
 import { QuireError, toQuireError } from "../../base/errors.ts";
 import { onAbort } from "../../base/on-abort.ts";
 import type { Clock, Random, Timer } from "../../base/ports.ts";
-import { filterIgnored } from "../../base/refusals.ts";
 import { isAtLimit, retryDelayMs } from "../../base/retry.ts";
 import { abortable, pause } from "../../base/waiting.ts";
 import { openBidi } from "../../wire/call.ts";
@@ -235,9 +234,7 @@ export class GroupMember {
         this.#failuresInRow = 0;
         this.#redirectsInRow = 0;
         if (this.#isLeaving) this.#call?.write({ step: "leave", leave: {} });
-        const { coordinatorNodeId, sessionTimeoutMs, begun = false, isFiltered } = response.entered;
-        if (this.#plan.filter !== undefined && isFiltered !== true)
-          return this.leave(filterIgnored(`broker ${coordinatorNodeId}`));
+        const { coordinatorNodeId, sessionTimeoutMs, begun = false } = response.entered;
         this.#onEvent({ type: "joined", coordinatorNodeId, sessionTimeoutMs, hasBegun: begun });
         break;
       }

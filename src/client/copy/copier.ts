@@ -28,10 +28,7 @@ export interface ReadCopyOptions extends CallLimits {
   /** The maximum time to wait until the partition ends after the offset. Default: 0. */
   readonly waitMs?: number;
   readonly withQueuePositions?: boolean;
-  /**
-   * Whether to return the batches that compaction keeps only for queue groups. Brokers that do not tell
-   * `compactedOffset` ignore it.
-   */
+  /** Whether to return the batches that compaction keeps only for queue groups. */
   readonly withHidden?: boolean;
   /** The maximum number of ranges in `replacedJobs`. Default: 0. */
   readonly replacedRangesMax?: number;
@@ -52,7 +49,7 @@ export interface ReadRange extends CopiedRange {
   readonly logStartOffset: number;
   /** The offset up to which consumers can read. */
   readonly endOffset: number;
-  /** Compaction may have removed records before this offset. Undefined if the broker does not tell. */
+  /** Compaction may have removed records before this offset. Undefined for a Kafka cluster. */
   readonly compactedOffset?: number | undefined;
   /** If the partition is a copy itself: the id of its source topic, and the origins of that one. */
   readonly origins: readonly string[];
@@ -69,7 +66,6 @@ const READ_MS = 30_000;
 
 /**
  * Reads and writes partitions as raw batches with their offsets, for mirrors and backups. `Quire.copier` returns it.
- * Needs feature level 6.
  */
 export class Copier {
   readonly #metadata: Metadata;
@@ -84,8 +80,7 @@ export class Copier {
    * Returns committed records from `offset` on, or from the log start offset if that is higher. No batch begins before
    * it.
    *
-   * @throws QuireError OFFSET_OUT_OF_RANGE if the partition ends before `offset`; TOPIC_NOT_FOUND, PARTITION_NOT_FOUND,
-   *   FEATURE_LEVEL_UNSUPPORTED
+   * @throws QuireError OFFSET_OUT_OF_RANGE if the partition ends before `offset`; TOPIC_NOT_FOUND, PARTITION_NOT_FOUND
    */
   read(
     { topic, topicId = "", partition }: CopiedPartition,
@@ -124,8 +119,7 @@ export class Copier {
    * Returns a writer that continues at the end of a partition.
    *
    * @param origins the id of the topic that is copied, followed by its own origins; empty to append to any partition
-   * @throws QuireError NOT_A_COPY if the partition has records that are no copies from this topic; TOPIC_NOT_FOUND,
-   *   FEATURE_LEVEL_UNSUPPORTED
+   * @throws QuireError NOT_A_COPY if the partition has records that are no copies from this topic; TOPIC_NOT_FOUND
    */
   async writer(at: CopiedPartition, origins: readonly string[], limits: CallLimits = {}): Promise<CopyWriter> {
     const writer = new CopyWriter(this.#metadata, this.#ports.clock, at, origins.slice(0, copyLimits.origins));

@@ -103,7 +103,7 @@ export class CopyWriter {
     await this.#send({ queuePositions }, limits);
   }
 
-  /** Appends a text to the origins of a copy, where `Copier.read` finds it. Needs feature level 9. */
+  /** Appends a text to the origins of a copy, where `Copier.read` finds it. */
   async addMilestone(milestone: string, limits: CallLimits = {}): Promise<void> {
     await this.#send({ milestone }, limits);
   }

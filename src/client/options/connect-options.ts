@@ -116,13 +116,12 @@ export interface ConnectOptions extends Partial<NumberOptions>, SecurityOptions 
   /**
    * Whether the client connects to each broker at its advertised address. With `false`, it connects only to the
    * addresses in `brokers`, such as a load balancer or a forwarded port, and the brokers pass its calls on to each
-   * other. That costs a further hop, and needs feature level 9. Default: true.
+   * other. That costs a further hop. Default: true.
    */
   readonly direct?: boolean;
   /**
    * The rack or zone of this client, as in the brokers' setting `rack`. Readers, tables and consumers then read from a
-   * replica in this rack, and from the leader while none can serve them. Has no effect below feature level 10. Default:
-   * none.
+   * replica in this rack, and from the leader while none can serve them. Default: none.
    */
   readonly rack?: string | undefined;
   /**

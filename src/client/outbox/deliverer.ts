@@ -19,7 +19,6 @@ const REFUSALS: ReadonlySet<Reason> = new Set([
   "INVALID_NAME",
   "INVALID_FIELD",
   "UNSUPPORTED",
-  "FEATURE_LEVEL_UNSUPPORTED",
 ]);
 
 /**

@@ -106,7 +106,7 @@ export class Outbox {
    * it fails. The relay keeps one connection of the pool, and closes with `quire`. It survives all failures after its
    * start, and reports them to `onError`.
    *
-   * @throws QuireError INVALID_SETTING, FEATURE_LEVEL_UNSUPPORTED, PERMISSION_DENIED; or the error of `pg`, for example
+   * @throws QuireError INVALID_SETTING, PERMISSION_DENIED; or the error of `pg`, for example
    *   if the tables do not exist
    */
   async relay(quire: Quire, pool: SqlPool, options: RelayOptions = {}): Promise<Relay> {
@@ -165,8 +165,8 @@ export class Outbox {
     const validation = tx.validated();
     // The row would commit on its own if the transaction has ended. A caller that does not wait may end it during an
     // asynchronous validation, and some libraries still run statements during or after their rollback. Two statements
-    // see the same id only within one transaction. A `pg` client otherwise skips this check, because release 0.2.0
-    // accepts one without `BEGIN`.
+    // see the same id only within one transaction. A `pg` client otherwise skips this check, so it may send without
+    // `BEGIN`.
     const mayHaveEnded = validation !== undefined || sql.isLibrary;
     const [[current]] = mayHaveEnded
       ? await Promise.all([sql.rows("SELECT txid_current()::text AS id", []), validation])

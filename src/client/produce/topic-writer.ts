@@ -1,8 +1,6 @@
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { limits } from "../../base/limits.ts";
-import { hasJobFeatures, type JobOptions } from "../../base/queues/job-options.ts";
-import { featureRefusal, partitionNotFound } from "../../base/refusals.ts";
+import { partitionNotFound } from "../../base/refusals.ts";
 import { openPartitionsOf, routedByFor, routingKeyOf } from "../../base/topics/key-routing.ts";
 import { LARGE_RECORD_REMEDY } from "../../base/topics/size-limits.ts";
 import { closedError } from "../connection/connections.ts";
@@ -145,7 +143,8 @@ export class TopicWriter {
     const isPlain =
       request.key === undefined &&
       request.partition === undefined &&
-      (request.job === undefined || this.#mayJoinRun(request.job)) &&
+      // A job id chooses the partition.
+      (request.job === undefined || request.job.jobId === "") &&
       request.validation === undefined;
     const bytesAtMost = recordSizeAtMost(request);
     if (run === undefined || !isPlain || bytesAtMost > run.recordBytesMax)
@@ -154,14 +153,6 @@ export class TopicWriter {
     const bytes = run.producer.extend(request, completion, Math.min(batchBytes, batchBytesMax) - bytesAtMost);
     if (bytes === 0) this.write(request, completion, sentMs);
     else this.#count(run, bytes);
-  }
-
-  /**
-   * Whether a record may be added together with its neighbours. A job id chooses the partition, and `#check` refuses
-   * options that the cluster does not know.
-   */
-  #mayJoinRun(job: JobOptions): boolean {
-    return job.jobId === "" && supports(this.#metadata.cache, features.jobFeatures);
   }
 
   /**
@@ -402,12 +393,6 @@ export class TopicWriter {
       const bytes = recordSize(request);
       if (bytes > recordBytesMax) return recordTooLarge(this.#topic, bytes, recordBytesMax);
     }
-    // A leader with an older release would ignore the options, and deliver a delayed job immediately.
-    const { featureLevel } = this.#metadata.cache;
-    if (request.job !== undefined && !supports(featureLevel, features.queues))
-      return featureRefusal(features.queues, featureLevel);
-    if (request.job !== undefined && !supports(featureLevel, features.jobFeatures) && hasJobFeatures(request.job))
-      return featureRefusal(features.jobFeatures, featureLevel);
     const { partition } = request;
     if (
       partition !== undefined &&

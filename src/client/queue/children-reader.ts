@@ -57,7 +57,7 @@ export class ChildrenReader {
       offsets: asked.map(({ offset }) => offset),
       skip: asked[0]?.children.length,
     };
-    const { parents } = await this.#metadata.calls.callUpgraded(queueService.GetChildren, request, {});
+    const { parents } = await this.#metadata.calls.call(queueService.GetChildren, request, {});
     return asked.filter(({ offset, children, resolve, reject }, at) => {
       const page = parents[at];
       if (page === undefined) return true;

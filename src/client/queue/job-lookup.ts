@@ -6,7 +6,6 @@ import type { AwaitedJobMessage, JobReferenceMessage } from "../../wire/generate
 import { JOB_STATE_NAMES } from "../../wire/messages/queue-messages.ts";
 import { queueService } from "../../wire/services.ts";
 import type { CallLimits } from "../connection/calls.ts";
-import { checkJobFeatures } from "../connection/check-level.ts";
 import type { Metadata } from "../connection/metadata.ts";
 import { refuse } from "../options/option-checks.ts";
 import { decodeResult } from "./job-result.ts";
@@ -17,10 +16,6 @@ interface NamedJob {
   readonly group: string;
   readonly job: JobReferenceMessage;
 }
-
-/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED @internal */
-export const checkResultsLevel = (metadata: Metadata, limits: CallLimits): Promise<void> =>
-  checkJobFeatures(metadata, "results and lookups of jobs", limits);
 
 /**
  * Checks the id here, because a broker would refuse all waits that share its call.
@@ -41,7 +36,6 @@ export async function getJob(
   request: NamedJob,
   limits: CallLimits,
 ): Promise<JobDetails | undefined> {
-  await checkResultsLevel(metadata, limits);
   const { job, state, stack, result } = await metadata.calls.call(queueService.GetJob, request, limits);
   return job === null
     ? undefined

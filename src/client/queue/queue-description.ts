@@ -200,7 +200,7 @@ export interface JobEvent extends JobPlace {
 /** @internal */
 export function queueSummary({ topic, group, settings, amqpQueue, shareGroup, display }: QueueMessage): QueueSummary {
   const stored = (row: NamedQueueSetting): unknown => Reflect.get(settings ?? {}, row.name);
-  // An option that older brokers lack is absent while it is off.
+  // The options for tenants, results and abandonment are absent while they are off.
   const isOff = ({ feature, option: [name] }: NamedQueueSetting): boolean =>
     feature !== undefined && !queueSettingRows.some((row) => row.option[0] === name && row.value === 0 && stored(row));
   const options = asOptions((row) => {

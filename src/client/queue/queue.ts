@@ -7,7 +7,6 @@ import type { JobReferenceMessage, QueueMessage } from "../../wire/generated/mes
 import { JOB_STATE_NAMES } from "../../wire/messages/queue-messages.ts";
 import { queueService } from "../../wire/services.ts";
 import { type CallLimits, LIMIT_NAMES } from "../connection/calls.ts";
-import { checkJobFeatures } from "../connection/check-level.ts";
 import type { Metadata } from "../connection/metadata.ts";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.ts";
 import { jobOptionsOf, type SendJobOptions } from "../produce/send-job-options.ts";
@@ -15,7 +14,7 @@ import { allPages } from "../shared/all-pages.ts";
 import { configureQueue, type QueueConfiguration } from "./configure-queue.ts";
 import { type FlowDescription, flowDescription } from "./flow-description.ts";
 import { JobEvents, type JobEventsParts } from "./job-events.ts";
-import { checkResultsLevel, getJob, referenceToId, resultOf } from "./job-lookup.ts";
+import { getJob, referenceToId, resultOf } from "./job-lookup.ts";
 import {
   type JobDescription,
   type JobDetails,
@@ -82,8 +81,7 @@ export class Queue {
    * Creates the group without starting a worker, or changes the given settings if it exists. From then on, retention
    * keeps the records until the group has finished them.
    *
-   * @throws QuireError INVALID_SETTING, TOPIC_NOT_FOUND, INCONSISTENT_GROUP, GROUP_KIND_MISMATCH,
-   *   FEATURE_LEVEL_UNSUPPORTED
+   * @throws QuireError INVALID_SETTING, TOPIC_NOT_FOUND, INCONSISTENT_GROUP, GROUP_KIND_MISMATCH
    */
   async create(
     options: QueueOptions & CallLimits & { readonly from?: "earliest" | "latest" } = {},
@@ -148,7 +146,6 @@ export class Queue {
     checkNames("result", limits, LIMIT_NAMES);
     if (limits.timeoutMs !== undefined) checkNumber("timeoutMs", limits.timeoutMs, { min: 1, max: DELAY_MS_MAX });
     const named = { ...this.#name, job: referenceTo(job) };
-    await checkResultsLevel(this.#parts.metadata, limits);
     return resultOf(named, await this.#parts.resultWaits.ended(named, limits)) as Result;
   }
 
@@ -172,8 +169,6 @@ export class Queue {
     if (!JOB_STATE_NAMES.includes(state))
       refuse("state", `state is ${JSON.stringify(state)}; use one of ${JOB_STATE_NAMES.join(", ")}`);
     const limit = checkNumber("limit", options.limit ?? COUNT.value, COUNT);
-    if (state === "blocked") await checkJobFeatures(this.#parts.metadata, "flows", options);
-    if (state === "finished" || newestFirst || search !== "") await checkResultsLevel(this.#parts.metadata, options);
     const jobs: JobDescription[] = [];
     let pagesLeft = search === "" ? Number.POSITIVE_INFINITY : SEARCH_PAGES;
     let pageToken = "";
@@ -224,8 +219,7 @@ export class Queue {
     // The broker checks how far ahead the time is.
     const { delayMs, deliverAtMs } = jobOptionsOf(time, Number.POSITIVE_INFINITY) ?? {};
     const request = { ...this.#name, ...whichJob(job), delayMs, deliverAtMs };
-    return (await this.#calls.callUpgraded(queueService.RescheduleJob, request, this.#limits(options), () => {}))
-      .rescheduled;
+    return (await this.#calls.call(queueService.RescheduleJob, request, this.#limits(options), () => {})).rescheduled;
   }
 
   /** Makes a delayed or retrying job due now, like `reschedule` without a delay. */
@@ -258,8 +252,7 @@ export class Queue {
     const job = typeof which === "string" ? await this.job(which, limits) : which;
     if (typeof which === "string" && job === undefined) return undefined;
     return flowDescription(
-      (await this.#calls.callUpgraded(queueService.GetFlow, { topic: this.topic, ...placeOf(job as JobPlace) }, limits))
-        .jobs,
+      (await this.#calls.call(queueService.GetFlow, { topic: this.topic, ...placeOf(job as JobPlace) }, limits)).jobs,
     );
   }
 
@@ -360,11 +353,7 @@ export async function listQueues({ calls }: Metadata, options: ListQueuesOptions
   checkNames("queues", options, [...LIMIT_NAMES, "topic", "group", "displayName"]);
   const { topic, group, displayName } = options;
   const pages = await allPages((pageToken) =>
-    calls.callUpgraded(queueService.ListQueues, { topic, group, displayName, pageToken }, options),
+    calls.call(queueService.ListQueues, { topic, group, displayName, pageToken }, options),
   );
-  const all = pages.flatMap(({ queues }) => queues.map(queueDescription));
-  // Brokers of earlier releases ignore the name, and describe only that of an AMQP queue.
-  return displayName === undefined
-    ? all
-    : all.filter((queue) => (queue.display ?? queue.amqpQueue)?.name === displayName);
+  return pages.flatMap(({ queues }) => queues.map(queueDescription));
 }

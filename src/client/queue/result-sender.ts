@@ -1,5 +1,4 @@
 import { InFlightMap } from "../../base/algorithms/in-flight-map.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { queueLimits } from "../../base/limits.ts";
 import { resultLimits } from "../../base/queues/job-results.ts";
 import { PackedResults } from "../../base/queues/packed-results.ts";
@@ -38,7 +37,6 @@ interface SettledJobs {
 
 export interface ResultSenderParts {
   readonly toLeader: (partition: number) => WorkLink | undefined;
-  readonly featureLevel: () => number;
   readonly onVerdict: (lease: HeldLease, position: number, result: JobResult, verdict: JobVerdict) => void;
   readonly onRefused: (partition: number, leader: SettlementResultMessage["leader"]) => void;
 }
@@ -145,7 +143,7 @@ export class ResultSender {
         partition,
         leaseId,
         offsets,
-        outcome: OUTCOMES.indexOf(this.#outcomeOf(result)),
+        outcome: OUTCOMES.indexOf(result.outcome),
         error,
         delayMs: result.delayMs,
         ...reported,
@@ -189,15 +187,6 @@ export class ResultSender {
     for (const settlement of [...this.#unsent.splice(0), ...this.#refused.splice(0), ...this.#unanswered.values()])
       this.#judge(settlement, () => "unknown");
     this.#unanswered.clear();
-  }
-
-  /** An older cluster delays only retries. An attempt too many is better than a job that returns in a loop. */
-  #outcomeOf({ outcome, delayMs }: JobResult): JobResult["outcome"] {
-    return outcome === "release" &&
-      delayMs !== undefined &&
-      !supports(this.#parts.featureLevel(), features.delayedRelease)
-      ? "retry"
-      : outcome;
   }
 
   #judge({ jobs, offsets, result }: Settlement, answerFor: (offset: number) => JobVerdict): void {

@@ -4,7 +4,6 @@ import {
   MISSED_OCCURRENCES,
   type MissedOccurrences,
   SCHEDULE_OVERLAPS,
-  SCHEDULE_RULES,
   type ScheduleHolder,
   type ScheduleOverlap,
 } from "../../base/queues/schedule-rules.ts";
@@ -12,7 +11,6 @@ import { abortable } from "../../base/waiting.ts";
 import type { ScheduleMessage } from "../../wire/generated/messages.ts";
 import { queueService } from "../../wire/services.ts";
 import type { CallLimits } from "../connection/calls.ts";
-import { checkJobFeatures } from "../connection/check-level.ts";
 import type { Metadata } from "../connection/metadata.ts";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.ts";
 import { type Headers, type Key, writeRequest } from "../produce/send-options.ts";
@@ -150,7 +148,6 @@ export class Schedules {
       priority: record.job?.priority,
       tenant: record.job?.tenant,
     };
-    if (overlap + missed > 0) await checkJobFeatures(this.#metadata, SCHEDULE_RULES, options);
     const response = await this.#metadata.calls.call(
       queueService.SetSchedule,
       { schedule },
@@ -161,7 +158,7 @@ export class Schedules {
 
   async list(topic: string, limits: CallLimits): Promise<ScheduleDescription[]> {
     const pages = await allPages((pageToken) =>
-      this.#metadata.calls.callUpgraded(queueService.ListSchedules, { topic, pageToken }, limits),
+      this.#metadata.calls.call(queueService.ListSchedules, { topic, pageToken }, limits),
     );
     return pages.flatMap(({ schedules }) => schedules.map(scheduleDescription));
   }

@@ -96,7 +96,6 @@ export class Worker implements AsyncDisposable {
     const toLeader = (partition: number): WorkLink | undefined => this.#links.toLeader(partition);
     this.#results = new ResultSender({
       toLeader,
-      featureLevel: () => metadata.cache.featureLevel,
       onVerdict: (lease, position, result, verdict) => this.#judged(lease, position, result, verdict),
       onRefused: (partition, leader) => leader !== null && metadata.hint(topic, partition, leader),
     });

@@ -1,8 +1,6 @@
 import { types } from "node:util";
 import { QuireError } from "../../base/errors.ts";
-import { features } from "../../base/feature-level.ts";
 import type { Timer } from "../../base/ports.ts";
-import { requireFeature } from "../../base/refusals.ts";
 import { abortable } from "../../base/waiting.ts";
 import { closedError } from "../connection/connections.ts";
 import type { MemberHandles } from "../consume/member-handles.ts";
@@ -72,7 +70,6 @@ export class Workers {
     const { topic, group, settings, fromLatest, leaseMs, blockedMsMax, signal } = options;
     const { metadata, ports, members, tracing, closing } = this.#parts;
     const limits = { timeoutMs: this.#parts.options.adminTimeoutMs, ...(signal && { signal }) };
-    if (options.isTransactional) requireFeature(metadata.cache, features.transactions);
     await metadata.topic(topic, limits);
     const schema = schemaOf(serializer);
     for (const needed of schema?.deadLetterTopics ?? []) await metadata.topic(needed, limits);

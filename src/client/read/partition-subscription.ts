@@ -1,7 +1,6 @@
 import { QuireError } from "../../base/errors.ts";
 import type { Filter } from "../../base/filters/filter.ts";
 import { limits } from "../../base/limits.ts";
-import { filterIgnored } from "../../base/refusals.ts";
 import { mayRetryRead, retryDelayMs } from "../../base/retry.ts";
 import { readBatch } from "../../wire/codecs/batch-codec.ts";
 import type {
@@ -268,8 +267,8 @@ export class PartitionSubscription {
     return hasNews;
   }
 
-  onStarted({ offset, leader, topicId, isFiltered }: SubscribeStarted): void {
-    const { topic, filter, metadata, onSkip, onStart, onDone, onChange, onFailure } = this.#parts;
+  onStarted({ offset, leader, topicId }: SubscribeStarted): void {
+    const { topic, metadata, onSkip, onStart, onDone, onChange, onFailure } = this.#parts;
     if (this.#source === "follower") {
       // A follower that is behind may have a former topic of this name, or follow a leader that was replaced.
       const isSameTopic = topicId === (this.#topicId || metadata.cache.topic(topic)?.topicId);
@@ -277,10 +276,6 @@ export class PartitionSubscription {
     } else if (this.#source === "lookup") {
       this.#unsubscribe();
       onChange();
-    }
-    if (filter !== undefined && isFiltered !== true) {
-      this.close();
-      return onFailure(filterIgnored(`the leader of ${topic}/${this.partition}`));
     }
     this.#topicId ||= topicId;
     if (topicId !== "" && topicId !== this.#topicId) {

@@ -1,11 +1,9 @@
 import { partitionOfKey } from "../../base/algorithms/murmur2.ts";
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { transactionLimits } from "../../base/limits.ts";
 import type { Random } from "../../base/ports.ts";
 import { flowLimits } from "../../base/queues/flow-link.ts";
-import { hasJobFeatures, type JobOptions } from "../../base/queues/job-options.ts";
-import { featureRefusal, partitionNotFound, requireFeature } from "../../base/refusals.ts";
+import { partitionNotFound } from "../../base/refusals.ts";
 import { openPartitionsOf, routedByFor, routingKeyOf } from "../../base/topics/key-routing.ts";
 import type { Metadata } from "../connection/metadata.ts";
 import type { TopicRoute } from "../connection/metadata-cache.ts";
@@ -66,7 +64,6 @@ export class RecordPlacer {
       if (route === undefined) return record;
       // The route may be from the answer to `create` or `update`, and would then never get its missing leaders.
       if (previous?.topic !== topic) this.#metadata.follow(topic);
-      if (record.job !== undefined) checkLevel(record.job, cache.featureLevel);
       const partitions = route.partitions.length;
       if (partition !== undefined && (!Number.isSafeInteger(partition) || partition < 0))
         throw partitionNotFound(topic, partition, partitions);
@@ -89,10 +86,7 @@ export class RecordPlacer {
       previous = record;
     }
     if (participants.size > transactionLimits.participants) throw tooManyPartitions(participants.size);
-    for (const { flow } of records) {
-      if (flow !== undefined) requireFeature(cache, features.jobFeatures, "flows need");
-      flow?.link(this.#random.uuid());
-    }
+    for (const { flow } of records) flow?.link(this.#random.uuid());
     if (!isReady) return "leaderless";
     if (!this.#claimIds(records)) return "later";
     for (const record of records) if (record.job?.flow != null) this.#flowJobs += 1;
@@ -127,12 +121,6 @@ export class RecordPlacer {
     this.#keyless.set(topic, partition);
     return partition;
   }
-}
-
-function checkLevel(job: JobOptions, featureLevel: number): void {
-  if (supports(featureLevel, features.jobFeatures)) return;
-  if (hasJobFeatures(job)) throw featureRefusal(features.jobFeatures, featureLevel);
-  if (job.jobId !== "") throw featureRefusal(features.jobFeatures, featureLevel, "job ids in transactions need");
 }
 
 const otherCluster = ({ topic, clusterId }: StagedRecord, ownId: string): QuireError =>

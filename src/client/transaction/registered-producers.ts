@@ -72,7 +72,7 @@ export class RegisteredProducers {
       namedProducerEpoch: named?.firstEpoch,
     };
     const { producerId, coordinator } = await metadata.calls
-      .callUpgraded(transactionService.RegisterProducer, request, { timeoutMs: 3 * timeoutMs })
+      .call(transactionService.RegisterProducer, request, { timeoutMs: 3 * timeoutMs })
       .catch((thrown: unknown) => {
         throw toQuireError(thrown).reason === "PRODUCER_FENCED" ? fenced(options.producer, thrown) : thrown;
       });

@@ -3,7 +3,6 @@
 import { hostOf } from "../../base/address.ts";
 import { groupBy } from "../../base/algorithms/group-by.ts";
 import { toRefusal } from "../../base/errors.ts";
-import { features } from "../../base/feature-level.ts";
 import { describeQueue } from "../../base/queues/served-queue.ts";
 import { printable } from "../../base/text/fit-text.ts";
 import { formatCount, plural } from "../../base/text/format.ts";
@@ -37,7 +36,6 @@ export async function growthOutlook(quire: Quire, topic: string): Promise<Growth
     unless("The members of groups", activeGroupsOf(quire, topic, groups)),
     unless("Writers and readers", connectionsOf(quire, topic, unknown)),
     unless("Queue groups", quire.queues({ topic })),
-    levelNotes(quire),
     ...protocolGrowthNotes.map(({ subject, find }) => unless(subject, find(quire, topic))),
   ]);
   const streams = described.filter(({ kafka }) => kafka?.assignor === "stream").map(({ name }) => name);
@@ -78,17 +76,6 @@ async function activeGroupsOf(
     ...own.map(({ group }) => quire.groups().describe(group)),
     ...ofKafka.map(({ name }) => quire.groups().describe(name, { kafka: true })),
   ]);
-}
-
-/** Says nothing to a caller who may not see the cluster, because the level is low only during an upgrade. */
-async function levelNotes(quire: Quire): Promise<string[]> {
-  const needed = Math.max(features.heldFetches.level, features.mqttFences.level);
-  const cluster = await quire.cluster().catch(toRefusal);
-  if (cluster instanceof Error || cluster.featureLevel >= needed) return [];
-  return [
-    `The cluster has feature level ${cluster.featureLevel}. Below level ${needed}, offline MQTT devices may get ` +
-      "messages out of order, and Kafka groups without offsets may skip records; finish the upgrade first.",
-  ];
 }
 
 /** New partitions cause a rebalance, in which most clients forget their positions. */

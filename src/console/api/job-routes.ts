@@ -1,7 +1,7 @@
 import { MIB, queueLimits } from "../../base/limits.ts";
 import { JOB_STATES } from "../../base/queues/job-states.ts";
 import { wholeCharacters } from "../../base/text/whole-characters.ts";
-import { type JobDescription, type JobDetails, type JobPlace, type Queue, QuireError } from "../../client/index.ts";
+import type { JobDescription, JobDetails, JobPlace, Queue } from "../../client/index.ts";
 import { dataOf, LIST_PREVIEW_BYTES, WHOLE_PREVIEW_BYTES } from "./data.ts";
 import { Fields, given } from "./fields.ts";
 import type {
@@ -75,14 +75,8 @@ async function listJobs(queue: Queue, fields: Fields): Promise<JobsAnswer> {
     limit: fields.wholeNumber("limit", { min: 1, max: queueLimits.jobsAtOnce }),
     search: fields.text("search"),
   });
-  if (state === "dead") {
-    try {
-      return { jobs: (await queue.jobs(state, { ...options, order: "newest" })).map(listedJob), isNewestFirst: true };
-    } catch (thrown) {
-      // A cluster that is not upgraded yet still lists its dead letters by offset.
-      if (!(thrown instanceof QuireError && thrown.reason === "FEATURE_LEVEL_UNSUPPORTED")) throw thrown;
-    }
-  }
+  if (state === "dead")
+    return { jobs: (await queue.jobs(state, { ...options, order: "newest" })).map(listedJob), isNewestFirst: true };
   return { jobs: (await queue.jobs(state, options)).map(listedJob), isNewestFirst: state === "finished" };
 }
 

@@ -1,8 +1,3 @@
-/**
- * The interface through which a protocol adds its state to a backup. The engine itself captures records, offsets and
- * jobs.
- */
-import type { Feature } from "../../base/feature-level.ts";
 import type { BackupCalls } from "../../client/backup/backup-calls.ts";
 import type { Quire } from "../../client/index.ts";
 import type { NamedRoute } from "../state-kinds/authored-routes.ts";
@@ -42,8 +37,6 @@ export interface CapturedPart {
    * is then repeated.
    */
   changedSince?(): Promise<string | undefined>;
-  /** Whether release 0.3.0 would lose some of the saved state, and must therefore refuse the backup. */
-  readonly needsLevel10?: boolean;
   readonly warnings?: readonly string[];
 }
 
@@ -62,8 +55,6 @@ export interface RestoreTarget {
   readonly topics: readonly PlannedTopic[];
   /** @throws QuireError BACKUP_DAMAGED if the file is missing or has another size */
   checkFile(key: string, file: SavedFile): void;
-  /** `subject` ends with the verb of which the level is the object. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
-  checkLevel(feature: Feature, subject: string): Promise<void>;
 }
 
 /**

@@ -2,7 +2,6 @@
 
 import { sumOf } from "../../base/algorithms/sum-of.ts";
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { MIB } from "../../base/limits.ts";
 import type { Clock } from "../../base/ports.ts";
 import { systemClock } from "../../base/system-ports.ts";
@@ -15,8 +14,8 @@ import { type BackupPart, type CapturedPart, type PartRun, partsOf } from "./bac
 import { type Capture, capture } from "./capture.ts";
 import { DetailsCapture } from "./capture-details.ts";
 import { type Destination, faultOf } from "./destination.ts";
+import { cutFlowWarnings, savedTopic } from "./flow-links.ts";
 import { forEachLimited } from "./for-each-limited.ts";
-import { cutFlowWarnings, savedTopic } from "./job-features.ts";
 import {
   type AccessBackup,
   type Chains,
@@ -112,7 +111,7 @@ export async function createBackup(
     const manifest = { ...content, ...(leftOut.length > 0 && { leftOut }) };
     const cutFlows = options.topics.length === 0 ? [] : cutFlowWarnings(topics.map(savedTopic));
     checkLock();
-    await destination.commit(manifest, { needsLevel10: parts.some(({ needsLevel10 }) => needsLevel10) });
+    await destination.commit(manifest);
     for (const warning of await destination.forgetUnfinished()) run.warnings.add(warning);
     const warnings = [
       ...run.warnings,
@@ -335,14 +334,10 @@ async function readKafkaConfigs(
   topics: Capture["topics"],
 ): Promise<Map<string, Record<string, string>>> {
   const found = new Map<string, Record<string, string>>();
-  await forEachLimited(
-    !supports(calls, features.kafkaConfigs) ? [] : topics,
-    CALLS_AT_ONCE,
-    async ({ description: { name } }) => {
-      const configs = await calls.kafkaConfigs(name);
-      if (Object.keys(configs).length > 0) found.set(name, configs);
-    },
-  );
+  await forEachLimited(topics, CALLS_AT_ONCE, async ({ description: { name } }) => {
+    const configs = await calls.kafkaConfigs(name);
+    if (Object.keys(configs).length > 0) found.set(name, configs);
+  });
   return found;
 }
 

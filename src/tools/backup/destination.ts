@@ -3,29 +3,11 @@ import { isStoreFailure } from "../../base/store-failures.ts";
 import { decodeChunk, type StoredBatch } from "../../client/backup/chunk-codec.ts";
 import type { Store } from "../../core/object-store/store.ts";
 import { decodeDocument, encodeDocument, sha256 } from "./document.ts";
-import { hasJobFeatures, savedTopic } from "./job-features.ts";
-import {
-  type Chain,
-  type Chains,
-  type Chunk,
-  detailsFilesOf,
-  halfFilesOf,
-  type Manifest,
-  type SavedFile,
-  timeOf,
-} from "./manifest.ts";
-import { savedRoutes } from "./plan-authors.ts";
-import { accessNeedsLevel10 } from "./restore-access.ts";
+import { type Chain, type Chains, type Chunk, type Manifest, type SavedFile, timeOf } from "./manifest.ts";
 
 const OWNER = "cluster.jsonl";
 const UNFINISHED = "backups/unfinished.jsonl";
 const manifestKey = (id: string): string => `backups/${id}.jsonl`;
-const anyHidden = (chunks: readonly Chunk[]): boolean => chunks.some(({ hasHidden }) => hasHidden);
-const hasStateOfLevel10 = ({ topics, access }: Manifest): boolean =>
-  (access !== undefined && accessNeedsLevel10(access)) ||
-  savedRoutes(topics).length > 0 ||
-  topics.some(({ growths }) => growths !== undefined) ||
-  topics.flatMap(detailsFilesOf).some(({ hasPostponements }) => hasPostponements);
 
 /** The backups of one cluster in a store. */
 export class Destination {
@@ -77,24 +59,9 @@ export class Destination {
     return this.manifest(id).catch(faultOf);
   }
 
-  /** Completes a backup. All its chunks must be written. @param ofParts what the parts of protocols need */
-  async commit(manifest: Manifest, ofParts: { readonly needsLevel10: boolean }): Promise<void> {
-    const hasHidden = manifest.topics.some(({ partitions }) =>
-      partitions.some(({ chain, tail }) => anyHidden(chain.chunks) || anyHidden(tail)),
-    );
-    await this.store.put(
-      manifestKey(manifest.id),
-      encodeDocument(manifest, {
-        hasHidden,
-        hasAmqp: manifest.amqp !== undefined,
-        hasMqtt: manifest.mqtt !== undefined,
-        hasJobFeatures:
-          manifest.topics.map(savedTopic).some(hasJobFeatures) ||
-          manifest.topics.flatMap(halfFilesOf).length > 0 ||
-          manifest.shareGroups !== undefined,
-        needsLevel10: ofParts.needsLevel10 || hasStateOfLevel10(manifest),
-      }),
-    );
+  /** Completes a backup. All its chunks must be written. */
+  commit(manifest: Manifest): Promise<void> {
+    return this.store.put(manifestKey(manifest.id), encodeDocument(manifest));
   }
 
   /** Removes the note of a backup that is complete. Returns a warning if the store refuses. */
@@ -119,12 +86,7 @@ export class Destination {
   }
 
   noteUnfinished(chains: Chains): Promise<void> {
-    const hasHidden = [...chains.values()].some(({ chunks }) => anyHidden(chunks));
-    const hasFeatures = [...chains.values()].some(({ chunks }) => chunks.some((chunk) => chunk.hasJobFeatures));
-    return this.store.put(
-      UNFINISHED,
-      encodeDocument({ chains: [...chains] }, { hasHidden, hasJobFeatures: hasFeatures }),
-    );
+    return this.store.put(UNFINISHED, encodeDocument({ chains: [...chains] }));
   }
 
   /** Returns the size of every chunk, by its key. */

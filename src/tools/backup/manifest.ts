@@ -1,4 +1,4 @@
-/** The content of a manifest, in format 1. docs/reference/backup.md describes it for users. */
+/** The content of a manifest. docs/reference/backup.md describes it for users. */
 
 import type { AccessRule, Quota } from "../../base/access/access.ts";
 import type { Range } from "../../base/records/copied-batch.ts";
@@ -12,7 +12,7 @@ export interface SavedFile {
 
 /** A page of `ExportJobDetails`. */
 export interface DetailsFile extends SavedFile {
-  /** Set for a page with postponed jobs, which only a cluster of feature level 10 takes. */
+  /** Set for a page with postponed jobs. */
   readonly hasPostponements?: true;
   readonly linkedTopics: readonly string[];
 }

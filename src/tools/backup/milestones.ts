@@ -16,7 +16,6 @@ export const Milestone = {
 
 const CALLS_AT_ONCE = 16;
 
-/** Needs feature level 9. */
 export function addMilestone(
   quire: Quire,
   topics: readonly { readonly name: string }[],

@@ -1,6 +1,5 @@
 import { sumOf } from "../../base/algorithms/sum-of.ts";
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import type { Clock } from "../../base/ports.ts";
 import { batchEnd, type Range } from "../../base/records/copied-batch.ts";
 import { formatCount } from "../../base/text/format.ts";
@@ -21,7 +20,7 @@ import { mayLackTombstone, usableChain } from "./usable-chain.ts";
 
 /** What all partitions of a backup share. */
 export interface CopyRun {
-  readonly calls: Pick<BackupCalls, "export" | "featureLevel">;
+  readonly calls: Pick<BackupCalls, "export">;
   readonly store: Store;
   readonly clock: Clock;
   /** Updated after every chunk, so that it always says where a backup can continue. */
@@ -65,7 +64,6 @@ export class PartitionCopy {
   readonly #capturedMs: number;
   readonly #name: string;
   #startOffset: number;
-  readonly #withHidden: boolean;
 
   constructor(run: CopyRun, topic: TopicDescription, partition: number, captured: Captured, capturedMs: number) {
     this.#run = run;
@@ -76,7 +74,6 @@ export class PartitionCopy {
     this.#name = chainName(topic.topicId, partition);
     this.settledOffset = captured.open[0]?.from ?? captured.endOffset;
     this.#startOffset = captured.startOffset;
-    this.#withHidden = supports(run.calls, features.wholeCopies);
   }
 
   get name(): string {
@@ -92,12 +89,6 @@ export class PartitionCopy {
 
   async copyLog(): Promise<PartitionBackup> {
     const { endOffset, open, groups } = this.#captured;
-    if (this.#captured.hasHiddenJobs && !this.#withHidden) {
-      const remedy = "run quire cluster upgrade, and back up again";
-      this.#run.warnings.add(
-        `the backup may lack the unfinished jobs of ${this.name} whose records compaction has replaced; ${remedy}`,
-      );
-    }
     let chain = await this.#earlierChain();
     this.#run.advance(chain.to - this.#startOffset, 0);
     for (;;) {
@@ -130,7 +121,7 @@ export class PartitionCopy {
       version,
       compactedOffset: 0,
       fullBytes: 0,
-      withHidden: this.#withHidden,
+      withHidden: true,
     };
   }
 
@@ -140,7 +131,7 @@ export class PartitionCopy {
     const startOffset = this.#startOffset;
     if (earlier !== undefined && earlier.to < startOffset)
       warnings.add(this.#lost(earlier.to, startOffset, "since the last backup"));
-    if (this.#captured.hasHiddenJobs && this.#withHidden && earlier?.withHidden !== true) return this.#newChain();
+    if (this.#captured.hasHiddenJobs && earlier?.withHidden !== true) return this.#newChain();
     const isStored = (chunk: Chunk): boolean => sizes.get(chunkKey(this.#name, chunk)) === chunk.bytes;
     const chain = usableChain(earlier, {
       topic: this.#topic,
@@ -155,7 +146,7 @@ export class PartitionCopy {
   async #hasSameHistory({ chunks }: Chain): Promise<boolean> {
     const last = chunks.at(-1)?.last;
     if (last === undefined || last.offset < this.#startOffset) return true;
-    const range = { offset: last.offset, endOffset: last.offset + 1, withHidden: this.#withHidden };
+    const range = { offset: last.offset, endOffset: last.offset + 1, withHidden: true };
     const page = await this.#run.calls.export(this.#place, range).catch((thrown: unknown) => {
       if (!isOutOfRange(thrown)) throw thrown;
     });
@@ -213,7 +204,7 @@ export class PartitionCopy {
         offset,
         endOffset: to,
         carried,
-        withHidden: this.#withHidden,
+        withHidden: true,
       });
       onPage?.(page, offset);
       // A record after the capture may have replaced one before it, whose key would be missing.

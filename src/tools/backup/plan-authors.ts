@@ -2,7 +2,6 @@
 
 import { allows, principalsOf } from "../../base/access/access.ts";
 import type { Authorship, WithAuthorship } from "../../base/access/authors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import type { Quire } from "../../client/index.ts";
 import {
   deadLetterRoutes,
@@ -68,8 +67,6 @@ const leftOut = (routes: readonly NamedRoute[], reason: string): string[] =>
   );
 
 async function obstacleIn(quire: Quire): Promise<string | undefined> {
-  if (!supports(await quire.backupCalls(), features.authors))
-    return `the cluster is below feature level ${features.authors.level}`;
   const { unrestricted, rules, user } = await quire.security.caller();
   return unrestricted || allows(rules, { operation: "alter", resource: "cluster", name: "" })
     ? undefined

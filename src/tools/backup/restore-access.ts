@@ -1,32 +1,12 @@
 import { principalsOf } from "../../base/access/access.ts";
-import { isWideName } from "../../base/access/access-names.ts";
 import type { Authorship } from "../../base/access/authors.ts";
 import { holderOf } from "../../base/access/principals.ts";
-import { checkRuleNamesAtLevel } from "../../base/access/rule-names.ts";
-import { QuireError } from "../../base/errors.ts";
-import { features } from "../../base/feature-level.ts";
 import type { Security } from "../../client/index.ts";
 import { forEachLimited } from "./for-each-limited.ts";
 import type { AccessBackup } from "./manifest.ts";
 
 const RULES_AT_ONCE = 100;
 const USERS_AT_ONCE = 16;
-
-/** Whether a cluster below feature level 10 would refuse some of these users, rules or quotas. */
-export const accessNeedsLevel10 = ({ users, rules, quotas }: AccessBackup): boolean =>
-  users.some(({ name, notes }) => isWideName(name) || notes !== undefined) ||
-  quotas.some(({ user }) => isWideName(user)) ||
-  rulesNeedLevel10(rules);
-
-function rulesNeedLevel10(rules: AccessBackup["rules"]): boolean {
-  try {
-    checkRuleNamesAtLevel(rules, features.userNames.level - 1);
-    return false;
-  } catch (thrown) {
-    if (thrown instanceof QuireError && thrown.reason === "FEATURE_LEVEL_UNSUPPORTED") return true;
-    throw thrown;
-  }
-}
 
 /**
  * Adds the users, rules and quotas that the cluster lacks. Rules that deny come last, because they may apply to the

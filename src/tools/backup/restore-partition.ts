@@ -12,8 +12,6 @@ export interface RestoreRun {
   readonly destination: Destination;
   readonly point: RestorePoint;
   readonly signal: AbortSignal;
-  /** Set for a cluster that cannot store hidden batches. It would give their records to readers. */
-  readonly dropsHidden?: boolean;
   /** For the topics that the jobs of flows name. */
   readonly rename?: RenameTopic;
   /** Called with the size of each chunk that is restored. */
@@ -49,7 +47,7 @@ export async function restorePartition(
     const batches = stored
       .filter((each) => belongsTo(point, partition, each) && (carried.includes(chunk) || isInLog(each)))
       .map(({ batch }) => (rename === undefined ? batch : withRenamedLinks(batch, rename)))
-      .filter(({ baseOffset, hidden }) => baseOffset >= from && baseOffset < to && !(hidden && run.dropsHidden));
+      .filter(({ baseOffset }) => baseOffset >= from && baseOffset < to);
     const last = batches.at(-1);
     if (last !== undefined) await writer.write({ batches, nextOffset: batchEnd(last), logStartOffset }, { signal });
     run.advance(chunk.bytes);

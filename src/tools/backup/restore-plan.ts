@@ -2,11 +2,9 @@
 
 import { sumOf } from "../../base/algorithms/sum-of.ts";
 import { QuireError } from "../../base/errors.ts";
-import { type Feature, features, supports } from "../../base/feature-level.ts";
 import { checkTopicName } from "../../base/names.ts";
 import { settingsForCopy } from "../../base/queues/copy-settings.ts";
 import { RESTORE_ORIGIN_PREFIX } from "../../base/records/copied-batch.ts";
-import { featureRefusal, requireFeature } from "../../base/refusals.ts";
 import { isCompanion } from "../../base/topics/companion-topic.ts";
 import { isTieringRefused, withActiveTiering, withoutTiering } from "../../base/topics/tiering.ts";
 import type { CreateTopicOptions, Quire, TopicDescription } from "../../client/index.ts";
@@ -14,20 +12,18 @@ import type { WithStateKinds } from "../state-kinds/state-kind.ts";
 import { missingParts, type PartField, type PlannedPart, partsOf } from "./backup-part.ts";
 import type { Destination } from "./destination.ts";
 import { sha256 } from "./document.ts";
+import { cutFlowWarnings } from "./flow-links.ts";
 import { forEachLimited } from "./for-each-limited.ts";
-import { cutFlowWarnings, hasFeaturesInGroups, hasFeaturesInRecords } from "./job-features.ts";
 import { kafkaGroupsOf, kafkaGroupText } from "./kafka-offsets.ts";
 import { type AccessBackup, chainName, chunkKey, detailsFilesOf, detailsKey, type SavedFile } from "./manifest.ts";
 import { Milestone } from "./milestones.ts";
 import { namePatterns } from "./name-patterns.ts";
 import { type AttachedPlan, planAttached, refuseAttached, unattachedWarnings } from "./plan-attached.ts";
 import { type AuthorsPlan, planAuthors, savedRoutes } from "./plan-authors.ts";
-import { accessNeedsLevel10 } from "./restore-access.ts";
 import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.ts";
-import { checkFenceLevel, checkPrepared, fenceWarnings, restoreSteps } from "./restore-steps.ts";
+import { checkPrepared, fenceWarnings, restoreSteps } from "./restore-steps.ts";
 import { foundTitle, savedGroupTitle, savedTitle } from "./saved-title.ts";
 import { shareGroupsOf } from "./share-groups-of.ts";
-import { levelWarnings, topicAtLevel } from "./topic-at-level.ts";
 import { withCompanions } from "./with-companions.ts";
 import { withoutGroups } from "./without-groups.ts";
 
@@ -92,7 +88,7 @@ export const consumerGroupsOf = ({ partitions }: TopicPoint): string[] => [
 
 /**
  * @throws QuireError TOPIC_NOT_FOUND, TOPIC_ALREADY_EXISTS, NOT_ENOUGH_BROKERS, GROUP_NOT_EMPTY, BACKUP_DAMAGED,
- *   INVALID_FIELD, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED
+ *   INVALID_FIELD, INVALID_NAME
  */
 export async function planRestore(
   quire: Quire,
@@ -101,10 +97,7 @@ export async function planRestore(
   given: RestoreChoices,
 ): Promise<RestorePlan> {
   const choices = { ...given, renames: withCompanions(given.renames, point) };
-  const { featureLevel } = await quire.backupCalls();
-  const saved = chooseTopics(point, choices);
-  checkFenceLevel(saved, featureLevel);
-  const sources = saved.map((topic) => topicAtLevel(topic, featureLevel));
+  const sources = chooseTopics(point, choices);
   const checkFile = await fileCheck(destination);
   checkChunks(checkFile, sources);
   const existing = new Map((await quire.topics()).map((topic) => [topic.name, topic]));
@@ -150,11 +143,7 @@ export async function planRestore(
     };
   });
   await checkGroups(quire, topics);
-  await checkSchedules(quire, topics);
   await checkKafkaGroups(quire, topics);
-  await checkHiddenJobs(quire, topics);
-  await checkFilters(quire, topics);
-  await checkJobFeatures(quire, topics);
   for (const file of topics.flatMap(({ source }) => detailsFilesOf(source))) checkFile(detailsKey(file), file);
   const copied = topics.flatMap(({ name, source, action, attached }) =>
     attached || action === "continue" || name !== source.name ? [] : source,
@@ -168,31 +157,16 @@ export async function planRestore(
     ...cutFlowWarnings(sources),
     ...topics.flatMap(({ name, source }) => fenceWarnings(existing.get(name), source)),
     ...untieredWarnings(topics),
-    ...levelWarnings(choices.groups ? saved : saved.map(withoutGroups), featureLevel),
   ];
   const needsAccess =
     choices.access &&
     choices.topics.length === 0 &&
     !topics.some(({ milestones }) => milestones.includes(Milestone.access));
-  const target = {
-    quire,
-    destination,
-    point,
-    choices,
-    topics,
-    checkFile,
-    checkLevel: (feature: Feature, subject: string) => checkLevel(quire, feature, subject),
-  };
+  const target = { quire, destination, point, choices, topics, checkFile };
   const parts = [];
   for (const part of partsOf(choices.stateKinds)) parts.push({ field: part.field, ...(await part.plan(target)) });
-  const shareGroups = choices.groups ? await shareGroupsToRestore(quire, point, topics, choices) : [];
+  const shareGroups = choices.groups ? shareGroupsToRestore(point, topics, choices) : [];
   const access = needsAccess ? point.access : undefined;
-  if (access !== undefined && accessNeedsLevel10(access))
-    await checkLevel(
-      quire,
-      features.userNames,
-      "the backup has users or rules that --no-access leaves out, and that need",
-    );
   const restored = topics.map(({ name, source }) => ({ ...source, name }));
   const authors = await planAuthors(
     quire,
@@ -211,8 +185,7 @@ export async function planRestore(
   };
 }
 
-async function shareGroupsToRestore(
-  quire: Quire,
+function shareGroupsToRestore(
   { shareGroups = [] }: RestorePoint,
   topics: readonly PlannedTopic[],
   choices: RestoreChoices,
@@ -221,10 +194,7 @@ async function shareGroupsToRestore(
     choices.topics.length === 0 &&
     (topics.length === 0 || topics.some(({ milestones }) => !milestones.includes(Milestone.groups)));
   const sources = topics.map(({ source }) => source);
-  const wanted = isWhole ? shareGroups : shareGroupsOf(shareGroups, sources);
-  if (wanted.length > 0)
-    await checkLevel(quire, features.shareGroups, "the backup has configurations of share groups, which need");
-  return wanted;
+  return isWhole ? shareGroups : shareGroupsOf(shareGroups, sources);
 }
 
 function chooseTopics({ topics }: RestorePoint, { topics: wanted, renames }: RestoreChoices): TopicPoint[] {
@@ -394,14 +364,6 @@ async function checkGroups(quire: Quire, topics: readonly PlannedTopic[]): Promi
 async function checkKafkaGroups(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
   if (topics.every(({ source }) => kafkaGroupsOf(source).length === 0)) return;
   const calls = await quire.backupCalls();
-  if (!supports(calls, features.kafka)) {
-    throw featureRefusal(
-      features.kafka,
-      calls.featureLevel,
-      "the backup has Kafka's groups, which need",
-      WITHOUT_GROUPS,
-    );
-  }
   const wanted = new Set(
     topics.filter(({ action }) => action !== "continue").flatMap(({ source }) => kafkaGroupsOf(source)),
   );
@@ -412,60 +374,4 @@ async function checkKafkaGroups(quire: Quire, topics: readonly PlannedTopic[]): 
     `${kafkaGroupText(busy.name)} has members, so its offsets cannot be restored; ` +
       "stop its consumers, or use --no-groups",
   );
-}
-
-async function checkSchedules(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
-  const found = topics.flatMap(({ source }) => source.schedules).find(({ overlap, missed }) => overlap || missed);
-  if (found !== undefined)
-    await checkLevel(
-      quire,
-      features.jobFeatures,
-      `schedule ${found.name} has the option overlap or missed, which needs`,
-    );
-}
-
-async function checkFilters(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
-  const found = topics.flatMap(({ source }) => source.queues).find(({ settings }) => settings.filter !== undefined);
-  if (found !== undefined)
-    await checkLevel(quire, features.filters, `queue group ${found.group} has a filter, which needs`);
-}
-
-const WITHOUT_GROUPS = "run quire cluster upgrade, or use --no-groups";
-
-/** Refuses a target whose feature level is too low. `subject` ends with the verb of which the level is the object. */
-async function checkLevel(quire: Quire, feature: Feature, subject: string): Promise<void> {
-  requireFeature(await quire.backupCalls(), feature, subject, WITHOUT_GROUPS);
-}
-
-async function checkHiddenJobs(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
-  const found = topics.find(
-    ({ source }) =>
-      source.queues.length > 0 && source.partitions.some(({ chunks }) => chunks.some(({ hasHidden }) => hasHidden)),
-  );
-  if (found !== undefined)
-    await checkLevel(
-      quire,
-      features.wholeCopies,
-      `${found.source.name} has jobs whose records compaction has replaced, which need`,
-    );
-}
-
-async function checkJobFeatures(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
-  const sources = topics.map(({ source }) => source);
-  const inRecords = sources.find(hasFeaturesInRecords);
-  const inGroups = sources.find(hasFeaturesInGroups);
-  const { featureLevel } = await quire.backupCalls();
-  if (inRecords !== undefined && !supports(featureLevel, features.jobFeatures)) {
-    throw featureRefusal(
-      features.jobFeatures,
-      featureLevel,
-      `${inRecords.name} has flows, unique or replacing jobs, or jobs with their own retries, which need`,
-    );
-  }
-  if (inGroups !== undefined)
-    await checkLevel(
-      quire,
-      features.jobFeatures,
-      `${inGroups.name} has kept results, rescheduled jobs or limits for each tenant, which need`,
-    );
 }

@@ -5,7 +5,6 @@
 
 import { sumOf } from "../../base/algorithms/sum-of.ts";
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import type { RenameTopic } from "../../base/queues/flow-link.ts";
 import { QUEUE_NUMBERS } from "../../base/queues/queue-setting-rows.ts";
 import type { GrowthStep } from "../../base/topics/growth-steps.ts";
@@ -14,8 +13,8 @@ import type { CopyWriter } from "../../client/copy/copy-writer.ts";
 import type { Quire, TopicDescription } from "../../client/index.ts";
 import type { RestoreStage } from "./backup-part.ts";
 import type { Destination } from "./destination.ts";
+import { linkNames } from "./flow-links.ts";
 import { forEachLimited } from "./for-each-limited.ts";
-import { linkNames } from "./job-features.ts";
 import { restoreKafkaOffsets } from "./kafka-offsets.ts";
 import { chainName, detailsKey, type QueueBackup } from "./manifest.ts";
 import { addMilestone, Milestone } from "./milestones.ts";
@@ -49,7 +48,6 @@ export async function runRestore(
 ): Promise<string[]> {
   const { signal, onProgress, onWarning } = options;
   const calls = await quire.backupCalls();
-  const isWhole = supports(calls, features.wholeCopies);
   const totalBytes = sumOf(plan.topics, ({ bytes }) => bytes);
   let doneBytes = 0;
   let begunTopics = 0;
@@ -73,7 +71,7 @@ export async function runRestore(
     for (let rest = stage; rest.length > 0;) {
       const partitions = rest.flatMap((topic) => topic.added.map((at) => [topic, at] as const));
       await forEachLimited(partitions, PARTITIONS_AT_ONCE, ([topic, at]) =>
-        topic.fill({ destination, point: plan.point, signal, advance, dropsHidden: !isWhole }, at),
+        topic.fill({ destination, point: plan.point, signal, advance }, at),
       );
       rest = rest.filter(({ mustGrow }) => mustGrow);
       await forEachLimited(rest, CALLS_AT_ONCE, (topic) => topic.grow(signal));
@@ -97,10 +95,10 @@ export async function runRestore(
     await topic.addSchedules(schedules, signal);
     await topic.startJobs(signal);
   }
-  if (isWhole && plan.groups) await addMilestone(quire, plan.topics, Milestone.groups, signal);
+  if (plan.groups) await addMilestone(quire, plan.topics, Milestone.groups, signal);
   if (plan.access === undefined) return [];
   const usersWithoutSecrets = await restoreAccess(quire.security, plan.access);
-  if (isWhole) await addMilestone(quire, plan.topics, Milestone.access, signal);
+  await addMilestone(quire, plan.topics, Milestone.access, signal);
   return usersWithoutSecrets;
 }
 

@@ -29,7 +29,7 @@ export interface Plan {
 
 export type PlanOptions = Pick<Planning, "prunes" | "environment">;
 
-/** @throws QuireError PERMISSION_DENIED if the caller sees too little; FEATURE_LEVEL_UNSUPPORTED, INVALID_FIELD */
+/** @throws QuireError PERMISSION_DENIED if the caller sees too little; INVALID_FIELD */
 export async function planChanges(quire: Quire, file: ClusterFile, options: PlanOptions): Promise<Plan> {
   const cluster = await clusterOf(quire, file.known);
   // A deletion also affects the objects that refer to the deleted one.
@@ -68,14 +68,9 @@ function checkComparable(file: ClusterFile, cluster: Cluster): void {
     if (entries.size === 0 || isListable(section, cluster)) continue;
     const line = file.trees.get(section.key)?.line;
     const hidden = partialView([section], cluster);
-    if (hidden !== undefined)
-      throw problemsError("PERMISSION_DENIED", file.path, [
-        { line, text: `${hidden}; remove the section, or log in as another user` },
-      ]);
-    const text =
-      `${section.key} need feature level ${section.featureLevel}; ` +
-      "upgrade all brokers, then run: quire cluster upgrade";
-    throw problemsError("FEATURE_LEVEL_UNSUPPORTED", file.path, [{ line, text }]);
+    throw problemsError("PERMISSION_DENIED", file.path, [
+      { line, text: `${hidden}; remove the section, or log in as another user` },
+    ]);
   }
 }
 

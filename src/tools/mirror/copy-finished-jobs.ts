@@ -4,7 +4,6 @@
  */
 
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { backupLimits } from "../../base/limits.ts";
 import type { Range } from "../../base/records/copied-batch.ts";
 import { isCompanionGroup } from "../../base/topics/companion-topic.ts";
@@ -21,11 +20,7 @@ const SKIPPED_MESSAGES =
   "the copy lacks delayed messages that wait in the source; delete the copy of this topic, and start the mirror again";
 const REPLACED_JOBS =
   "has unfinished jobs that workers in the target would not get, and whose records compaction has replaced; " +
-  "finish them in the source before you switch, " +
-  `or bring both clusters to feature level ${features.wholeCopies.level} and delete the copy of the topic`;
-const REPEATED_JOBS =
-  `has done jobs that would run again in the target, because it lacks feature level ${features.wholeCopies.level}; ` +
-  "run quire cluster upgrade there";
+  "finish them in the source before you switch, or delete the copy of the topic";
 /** Each costs a read in every round. Only a compacted topic can have ranges that are no jobs. */
 const CHECKED_RANGES_MAX = 16;
 
@@ -113,21 +108,15 @@ async function copyRanges(
   const skipped = await noticeOfSkipped(context, partition, without(present, finished));
   const lacksMessages = skipped !== undefined && isCompanionGroup({ topic: partition.source.topic, name: group });
   if (skipped !== undefined && !lacksMessages) findings.notice(subject, skipped);
-  if (missing.length > 0) await finishInCopy(context, partition, { subject, group, from }, missing);
+  await finishInCopy(partition, { group, from }, missing);
   if (lacksMessages) throw new QuireError("PRECONDITION_FAILED", SKIPPED_MESSAGES);
 }
 
 async function finishInCopy(
-  { target, findings }: MirrorContext,
   partition: PartitionMirror,
-  { subject, group, from }: { readonly subject: string; readonly group: string; readonly from: number },
+  { group, from }: { readonly group: string; readonly from: number },
   missing: readonly Range[],
 ): Promise<void> {
-  if (!supports(await target.backupCalls(), features.wholeCopies)) {
-    // A range at the position was finished just now, and the next position passes it.
-    if (missing.some((range) => range.from > from)) findings.notice(subject, REPEATED_JOBS);
-    return;
-  }
   for (let first = 0; first < missing.length; first += backupLimits.rangesAtOnce) {
     const bounds = missing.slice(first, first + backupLimits.rangesAtOnce).flatMap((range) => [range.from, range.to]);
     await at("target", partition.writer.setQueuePositions([{ group, offset: from, finished: bounds }]));
@@ -143,18 +132,16 @@ async function noticeOfSkipped(
   partition: PartitionMirror,
   unfinished: readonly Range[],
 ): Promise<string | undefined> {
-  let seesHidden = true;
   for (const { from, to } of unfinished.slice(0, CHECKED_RANGES_MAX)) {
-    const { batches, logStartOffset, compactedOffset } = await at(
+    const { batches, logStartOffset } = await at(
       "source",
       source.read(partition.source, from, { bytesMax: 1, withHidden: true }),
     );
     if (from < logStartOffset) return SKIPPED_JOBS;
     const [first] = batches;
     if (first !== undefined && first.baseOffset < to) return first.hidden === true ? REPLACED_JOBS : SKIPPED_JOBS;
-    seesHidden &&= compactedOffset !== undefined;
   }
-  if (seesHidden && unfinished.length <= CHECKED_RANGES_MAX) return undefined;
+  if (unfinished.length <= CHECKED_RANGES_MAX) return undefined;
   return (await at("source", source.hasHiddenJobs(partition.source))) ? REPLACED_JOBS : undefined;
 }
 

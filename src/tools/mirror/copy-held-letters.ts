@@ -3,7 +3,6 @@
  * wait behind them.
  */
 
-import { features, supports } from "../../base/feature-level.ts";
 import { backupLimits } from "../../base/limits.ts";
 import type { HeldDeadLetter, Range } from "../../base/records/copied-batch.ts";
 import { queueSubject } from "./findings.ts";
@@ -34,7 +33,7 @@ export async function copyHeldLetters(
   group: string,
   end: number,
 ): Promise<readonly Range[]> {
-  const { source, target, findings } = context;
+  const { source, findings } = context;
   const { source: place, writer } = mirrored.partition;
   const readCopy = (): Promise<JobProgress> =>
     at("target", context.finishedInTarget({ ...place, topic: mirrored.copy, group }, 0, { withHeld: true }));
@@ -43,7 +42,7 @@ export async function copyHeldLetters(
   const original = await at("source", source.finishedJobs({ ...place, group }, 0, { withHeld: true }));
   let lacking: Letters = except(original.held, copy.held).filter(({ offset }) => offset < end);
   const gone = except(copy.held, original.held);
-  if (lacking.length + gone.length > 0 && supports(await target.backupCalls(), features.wholeCopies)) {
+  if (lacking.length + gone.length > 0) {
     const retried = unfinished(gone, original);
     const change = { group, offset: 0 };
     for (const some of pages(except(gone, retried)))

@@ -1,17 +1,8 @@
-import { features, supports } from "../../base/feature-level.ts";
 import { cutFlowsText, prefixedTopic } from "../../base/queues/flow-link.ts";
 import type { Range } from "../../base/records/copied-batch.ts";
 import type { ProgressBound } from "./copy-finished-jobs.ts";
 import { at, type MirrorContext } from "./mirror-context.ts";
 import type { PartitionMirror } from "./partition-mirror.ts";
-
-const OLD_TARGET =
-  "has kept results, rescheduled or postponed jobs, or flows that are not copied, " +
-  `because the target lacks feature level ${features.jobFeatures.level}; run quire cluster upgrade there`;
-
-const EARLY_JOBS =
-  `has postponed jobs that would run at once in the target, because it lacks feature level ${features.exactCopies.level}; ` +
-  "run quire cluster upgrade there";
 
 type Pages = (readonly [PartitionMirror, Buffer])[];
 
@@ -28,7 +19,6 @@ export class DetailsMirror {
   #askedEnds = "";
   /** Pages of postponements. `covered` were read before the finished jobs of this round, and `ahead` afterwards. */
   #postponements = { covered: [] as Pages, ahead: [] as Pages };
-  #hasSkippedPostponements = false;
 
   constructor(context: MirrorContext, copy: { readonly topic: string; readonly topicId: string }) {
     this.#context = context;
@@ -39,7 +29,6 @@ export class DetailsMirror {
   reset(): void {
     for (const partition of this.#cursors.keys()) this.#cursors.set(partition, Buffer.alloc(0));
     this.#postponements = { covered: [], ahead: [] };
-    this.#hasSkippedPostponements = false;
   }
 
   /** Returns the progress that the next pass covers. A partition without `finished` has no details. */
@@ -47,11 +36,8 @@ export class DetailsMirror {
     partitions: readonly PartitionMirror[],
     groups: readonly string[],
   ): Promise<Map<PartitionMirror, ProgressBound>> {
-    const isUpgraded =
-      this.#hasSkippedPostponements && supports(await this.#context.target.backupCalls(), features.exactCopies);
     // The pages of failed rounds would pile up.
-    if (isUpgraded || this.#postponements.covered.length > 0 || groups.some((group) => !this.#groups.includes(group)))
-      this.reset();
+    if (this.#postponements.covered.length > 0 || groups.some((group) => !this.#groups.includes(group))) this.reset();
     this.#groups = groups;
     // The ends come first, so that the answer below covers all flows before them.
     const bounds = new Map(
@@ -109,25 +95,19 @@ export class DetailsMirror {
    * an earlier one.
    */
   async finish(): Promise<void> {
-    const { target, findings } = this.#context;
+    const { target } = this.#context;
     for (const [{ source }, details] of this.#postponements.covered) {
       const calls = await target.backupCalls();
       const copy = { ...this.#copy, partition: source.partition };
-      this.#hasSkippedPostponements ||= !supports(calls, features.exactCopies);
-      if (this.#hasSkippedPostponements) findings.notice(source.topic, EARLY_JOBS);
-      else await at("target", calls.importDetails(copy, { details, linkedTopics: [] }, this.#groups, String));
+      await at("target", calls.importDetails(copy, { details, linkedTopics: [] }, this.#groups, String));
     }
     this.#postponements.covered = [];
   }
 
   async #find(partitions: readonly PartitionMirror[]): Promise<void> {
-    const { source, target, findings } = this.#context;
+    const { source } = this.#context;
     if (source.details === undefined || partitions.length === 0) return;
     const found = await at("source", source.details.exist(partitions.map((partition) => partition.source)));
-    for (const partition of partitions.filter((_, i) => found[i])) {
-      if (!supports(await target.backupCalls(), features.jobFeatures))
-        findings.notice(partition.source.topic, OLD_TARGET);
-      else this.#cursors.set(partition, Buffer.alloc(0));
-    }
+    for (const partition of partitions.filter((_, i) => found[i])) this.#cursors.set(partition, Buffer.alloc(0));
   }
 }

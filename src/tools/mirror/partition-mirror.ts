@@ -1,15 +1,13 @@
 import { type QuireError, toQuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { prefixedTopic } from "../../base/queues/flow-link.ts";
-import { featureRefusal } from "../../base/refusals.ts";
 import { formatCount } from "../../base/text/format.ts";
 import { isCompanion } from "../../base/topics/companion-topic.ts";
 import { pause } from "../../base/waiting.ts";
 import type { CopiedPartition, CopiedRange, ReadCopyOptions, ReadRange } from "../../client/copy/copier.ts";
 import type { CopyWriter } from "../../client/copy/copy-writer.ts";
-import { jobsOf, usesJobFeatures, withRenamedLinks } from "../../core/broker/formats/copied-jobs.ts";
+import { withRenamedLinks } from "../../core/broker/formats/copied-jobs.ts";
 import { checkSameHistory, lostRecords } from "./check-same-history.ts";
-import { at, type MirrorContext, sideError } from "./mirror-context.ts";
+import { at, type MirrorContext } from "./mirror-context.ts";
 import { prepareHiddenJobs } from "./prepare-hidden-jobs.ts";
 
 /** The time for which an idle partition waits for records. It then checks that nobody else has written to the copy. */
@@ -213,11 +211,8 @@ export class PartitionMirror {
     const { copied, findings } = this.#context;
     const { writer } = this;
     if (mayFollowOutage) await checkSameHistory(this.#context, this.#options, writer.endOffset);
-    const storable = await prepareHiddenJobs(
-      this.#context,
-      this.#options,
-      await prepareJobFeatures(this.#context, range),
-    );
+    const storable = withTargetLinks(range, this.#context.choice.prefix);
+    await prepareHiddenJobs(this.#context, this.#options, storable);
     if (this.#options.signal.aborted) return;
     // Another mirror may have copied what the source has deleted.
     if (range.logStartOffset > writer.endOffset) await at("target", writer.findEnd());
@@ -269,26 +264,9 @@ function explain(error: QuireError): QuireError {
   return lostRecords(`the copy of partition ${partition} ends at offset ${offset}, but the source only at ${latest}`);
 }
 
-/**
- * Returns the range with the target's topic names in its flows.
- *
- * @throws QuireError FEATURE_LEVEL_UNSUPPORTED if the target would misread its jobs
- */
-async function prepareJobFeatures(
-  { target, choice: { prefix } }: MirrorContext,
-  range: CopiedRange,
-): Promise<CopiedRange> {
-  if (range.batches.every(({ jobs }) => jobs.length === 0)) return range;
-  const calls = await target.backupCalls();
-  if (!supports(calls, features.jobFeatures) && range.batches.some((batch) => jobsOf(batch).some(usesJobFeatures))) {
-    const featureLevel = await at("target", calls.currentLevel());
-    if (!supports(featureLevel, features.jobFeatures))
-      throw sideError("target", featureRefusal(features.jobFeatures, featureLevel));
-  }
-  return prefix === ""
-    ? range
-    : {
-        ...range,
-        batches: range.batches.map((batch) => withRenamedLinks(batch, (topic) => prefixedTopic(prefix, topic))),
-      };
+/** Returns the range with the target's topic names in its flows. */
+function withTargetLinks(range: CopiedRange, prefix: string): CopiedRange {
+  if (prefix === "" || range.batches.every(({ jobs }) => jobs.length === 0)) return range;
+  const rename = (topic: string): string => prefixedTopic(prefix, topic);
+  return { ...range, batches: range.batches.map((batch) => withRenamedLinks(batch, rename)) };
 }

@@ -4,7 +4,6 @@
  */
 
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import type { CopiedPartition, CopiedRange } from "../../client/copy/copier.ts";
 import type { CopyWriter } from "../../client/copy/copy-writer.ts";
 import { configureQueue } from "./configure-queue.ts";
@@ -15,19 +14,15 @@ interface Partitions extends Readonly<Record<"source" | "copy", CopiedPartition>
 }
 
 /**
- * Makes the copy ready for the hidden batches of a range, and returns what it can store. `copyFinishedJobs` reports the
- * jobs that a group does not get.
+ * Makes the copy ready for the hidden batches of a range. `copyFinishedJobs` reports the jobs that a group does not
+ * get.
  */
 export async function prepareHiddenJobs(
   context: MirrorContext,
   partitions: Partitions,
   range: CopiedRange,
-): Promise<CopiedRange> {
-  const visible = range.batches.filter(({ hidden }) => hidden !== true);
-  if (visible.length === range.batches.length) return range;
-  if (!supports(await context.target.backupCalls(), features.wholeCopies)) return { ...range, batches: visible };
-  await beginGroups(context, partitions).catch(ignoreRefusal);
-  return range;
+): Promise<void> {
+  if (range.batches.some(({ hidden }) => hidden === true)) await beginGroups(context, partitions).catch(ignoreRefusal);
 }
 
 async function beginGroups(context: MirrorContext, { source, copy, writer }: Partitions): Promise<void> {

@@ -1,5 +1,4 @@
 import { QuireError } from "../../base/errors.ts";
-import { features } from "../../base/feature-level.ts";
 import { settingsForCopy } from "../../base/queues/copy-settings.ts";
 import type { Quire } from "../../client/index.ts";
 import { leftOutOfMirror } from "../state-kinds/left-out.ts";
@@ -66,12 +65,7 @@ export function quireSource({
       },
     },
     kafkaGroups: {
-      async list() {
-        const [from, to] = await Promise.all([source.backupCalls(), target.backupCalls()]);
-        return Math.min(from.featureLevel, to.featureLevel) < features.kafka.level
-          ? []
-          : (await from.kafkaGroups()).map(({ name }) => name);
-      },
+      list: async () => (await (await source.backupCalls()).kafkaGroups()).map(({ name }) => name),
       inSource: async (group) => (await source.backupCalls()).describeKafkaOffsets(group),
       async inTarget(group, partitions) {
         const topics = new Set(partitions.map(({ topic }) => topic));

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
 import { QuireError } from "../../base/errors.ts";
-import { features } from "../../base/feature-level.ts";
 import type { ShareGroupConfigs } from "../../client/backup/backup-calls.ts";
 import { at, attempt, type MirrorContext } from "./mirror-context.ts";
 
@@ -74,9 +73,6 @@ export class ShareMirror {
 
   async #obstacle({ group, replace }: Pick<Change, "group" | "replace">): Promise<string | undefined> {
     const { target, choice, followsSettings } = this.#context;
-    const level = replace ? features.exactCopies.level : features.shareGroups.level;
-    if ((await target.backupCalls()).featureLevel < level)
-      return `the target lacks feature level ${level}; run quire cluster upgrade there`;
     // With a prefix, the name may also serve the target's own topics, or those of another source.
     if (replace && (!followsSettings || (choice.prefix !== "" && !this.#copied.has(group))))
       return "the target keeps its own";

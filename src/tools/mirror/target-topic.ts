@@ -1,10 +1,8 @@
 /** Creates the copy of a topic, and keeps its partitions and settings like those of the source. */
 
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { plural } from "../../base/text/format.ts";
-import { compactionOf } from "../../base/topics/cleanup.ts";
-import { type GrowthStep, growthSteps, lacksFences } from "../../base/topics/growth-steps.ts";
+import { growthSteps, lacksFences } from "../../base/topics/growth-steps.ts";
 import { isTieringRefused, withActiveTiering, withoutTiering } from "../../base/topics/tiering.ts";
 import { topicSettingRows } from "../../base/topics/topic-settings.ts";
 import type { Topic, TopicDescription, TopicSettings } from "../../client/index.ts";
@@ -14,19 +12,6 @@ import type { SourceTopic } from "./mirror-source.ts";
 export const NOT_TIERED = "the target has no object store, so the copy keeps the whole history on its disks";
 
 const OPTIONAL = topicSettingRows.filter(({ isOptionalInCopies }) => isOptionalInCopies);
-
-/** Leaves out the settings that an older target does not know, if the copy is correct without them. */
-export function settingsAtLevel(settings: TopicSettings, target: { readonly featureLevel: number }): TopicSettings {
-  const isLeftOut = (setting: string): boolean =>
-    OPTIONAL.some(({ name, feature }) => name === setting && feature !== undefined && !supports(target, feature));
-  return Object.fromEntries(Object.entries(settings).filter(([name]) => !isLeftOut(name)));
-}
-
-/** Returns the steps in which the copy gets its partitions. An older target gets them at once, without fences. */
-export async function stepsOfCopy({ target }: MirrorContext, source: SourceTopic): Promise<GrowthStep[]> {
-  const keepsFences = source.growths !== undefined && supports(await target.backupCalls(), features.growth);
-  return growthSteps(keepsFences ? source : { partitions: source.partitions });
-}
 
 /**
  * Refuses a target topic that lacks the fences of its source. A topic that has the children already cannot get their
@@ -38,8 +23,6 @@ export async function checkPrepared(
   copy: TopicDescription,
 ): Promise<void> {
   if (!lacksFences(copy, source)) return;
-  const isOld = !supports(await target.backupCalls(), features.growth);
-  if (isOld && compactionOf(source.settings) === undefined) return;
   if ([...(await at("target", target.topic(copy.name).offsets("latest"))).values()].some((end) => end > 0)) return;
   throw new QuireError(
     "NOT_A_COPY",
@@ -73,10 +56,10 @@ async function createReplicated(
   source: SourceTopic,
   copy: Topic<unknown>,
 ): Promise<TopicDescription> {
-  const { findings, target } = context;
+  const { findings } = context;
   const [{ partitions }] = growthSteps(source);
   const { settings, replicas, writeQuorum, readQuorum } = source;
-  const options = { partitions, settings: settingsAtLevel(settings, await target.backupCalls()), ifNotExists: true };
+  const options = { partitions, settings, ifNotExists: true };
   const quorums = writeQuorum === undefined || readQuorum === undefined ? {} : { writeQuorum, readQuorum };
   try {
     return await at("target", copy.create({ ...options, replicas, ...quorums }));

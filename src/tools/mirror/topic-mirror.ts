@@ -1,9 +1,9 @@
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { compactionOf } from "../../base/topics/cleanup.ts";
 import {
   COMPACTED_WITHOUT_FENCES,
   type GrowthStep,
+  growthSteps,
   lacksFences,
   WITHOUT_FENCES,
 } from "../../base/topics/growth-steps.ts";
@@ -13,11 +13,11 @@ import { DetailsMirror } from "./details-mirror.ts";
 import { at, hasReason, type MirrorContext } from "./mirror-context.ts";
 import type { SourceTopic } from "./mirror-source.ts";
 import { PartitionMirror } from "./partition-mirror.ts";
-import { changedSettings, checkPrepared, NOT_TIERED, settingsAtLevel, stepsOfCopy } from "./target-topic.ts";
+import { changedSettings, checkPrepared, NOT_TIERED } from "./target-topic.ts";
 
 /** The number of partitions that are opened at the same time. */
 const OPENED_AT_ONCE = 32;
-const KEEP_FENCES = `the target needs feature level ${features.growth.level}, and must get the copy's partitions from the mirror`;
+const KEEP_FENCES = "the target must get the copy's partitions from the mirror";
 const NO_FENCES = `the copy has new partitions without their fences, ${WITHOUT_FENCES}; to keep them, ${KEEP_FENCES}`;
 
 /** Copies one topic into one other. If either is deleted and created again, a new object takes over. */
@@ -81,7 +81,7 @@ export class TopicMirror {
     if (this.partitions.length === 0) await checkPrepared(this.#context, source, copy);
     await this.#open(Math.min(source.partitions, copy.partitions));
     this.#sourcePartitions = source.partitions;
-    this.#steps = (await stepsOfCopy(this.#context, source)).filter(({ partitions }) => partitions > copy.partitions);
+    this.#steps = growthSteps(source).filter(({ partitions }) => partitions > copy.partitions);
     const next = this.#steps[0];
     // A step that cannot set fences counts as taken, because `--once` has no later round.
     const partitions =
@@ -117,8 +117,8 @@ export class TopicMirror {
 
   async #followSettings(source: SourceTopic, copy: TopicDescription): Promise<void> {
     const { target, findings } = this.#context;
-    const wanted = settingsAtLevel(source.settings, await target.backupCalls());
-    const settings = changedSettings(this.#lacksStore ? withoutTiering(wanted) : wanted, copy.settings);
+    const wanted = this.#lacksStore ? withoutTiering(source.settings) : source.settings;
+    const settings = changedSettings(wanted, copy.settings);
     try {
       if (settings !== undefined) await at("target", target.topic(copy.name).update({ settings }));
     } catch (thrown) {
@@ -130,7 +130,7 @@ export class TopicMirror {
   }
 
   async #followKafkaConfigs({ name, version }: SourceTopic): Promise<void> {
-    const { source, target, findings } = this.#context;
+    const { source, target } = this.#context;
     if (source.kafkaConfigs === undefined || version === this.#configsVersion) return;
     const calls = await target.backupCalls();
     const [wanted, present] = await Promise.all([
@@ -140,12 +140,6 @@ export class TopicMirror {
     const changes = Object.keys({ ...present, ...wanted }).flatMap((config) =>
       wanted[config] === present[config] ? [] : [[config, wanted[config]]],
     );
-    if (changes.length > 0 && !supports(calls, features.kafkaConfigs))
-      return findings.notice(
-        name,
-        "the texts of its Kafka configurations are not copied, " +
-          `because the target lacks feature level ${features.kafkaConfigs.level}`,
-      );
     if (changes.length > 0) await at("target", calls.setKafkaConfigs(this.copy.name, Object.fromEntries(changes)));
     this.#configsVersion = version;
   }

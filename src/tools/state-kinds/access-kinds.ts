@@ -3,7 +3,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Quota } from "../../base/access/access.ts";
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { namedThings } from "../../base/text/named-things.ts";
 import type { UserDescription } from "../../client/index.ts";
 import { quotas, rules, users } from "../cluster-file/sections/access.ts";
@@ -49,8 +48,7 @@ const hasSecret = ({ hasPassword, tokens }: UserDescription): boolean => hasPass
  * Names the users whom the target has too, but without any secret. The search of `access` names missing users, and a
  * denied list.
  */
-async function lackingSecrets({ source, target, featureLevel }: MirrorView): Promise<string[]> {
-  if (!supports(featureLevel, features.security)) return [];
+async function lackingSecrets({ source, target }: MirrorView): Promise<string[]> {
   try {
     const [own, copies] = await Promise.all([source.security.users(), target.security.users()]);
     const withoutSecret = new Set(copies.flatMap((user) => (hasSecret(user) ? [] : user.name)));

@@ -2,7 +2,6 @@
 
 import { allows } from "../../base/access/access.ts";
 import type { Authorship, WithAuthorship } from "../../base/access/authors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { namedThings } from "../../base/text/named-things.ts";
 import type { Quire } from "../../client/index.ts";
 
@@ -41,7 +40,6 @@ export function liftedSuspensions(routes: readonly NamedRoute[]): string[] {
 
 /** Lists have no authors for a user who may not describe the cluster. */
 export async function hiddenAuthors(quire: Quire): Promise<string[]> {
-  if (!supports(await quire.backupCalls(), features.authors)) return [];
   const { unrestricted, rules, user } = await quire.security.caller();
   if (unrestricted || allows(rules, { operation: "describe", resource: "cluster", name: "" })) return [];
   return [`any authors of routes, because user ${user} may not describe the cluster`];
@@ -49,6 +47,5 @@ export async function hiddenAuthors(quire: Quire): Promise<string[]> {
 
 /** For a command that copies the listed routes without their authors. */
 export async function suspendedIn(quire: Quire, list: () => Promise<readonly NamedRoute[]>): Promise<string[]> {
-  if (!supports(await quire.backupCalls(), features.authors)) return [];
   return [...(await hiddenAuthors(quire)), ...liftedSuspensions(await list())];
 }

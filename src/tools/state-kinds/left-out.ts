@@ -36,7 +36,7 @@ export async function leftOutOfBackup(
   const saved = new Set(manifest.topics.map(({ name }) => name));
   const hasQueues = manifest.topics.some(({ queues }) => queues.length > 0);
   const queues = once(async () => (hasQueues ? (await quire.queues()).filter(({ topic }) => saved.has(topic)) : []));
-  const view: BackupView = { quire, featureLevel: (await quire.backupCalls()).featureLevel, manifest, queues };
+  const view: BackupView = { quire, manifest, queues };
   const searches = (areUsual: boolean) =>
     searchesOf(stateKinds, ({ isUsual = false, backup }) => (isUsual === areUsual ? backup.find?.(view) : []));
   const hidden = () => hiddenFromUser(quire, patterns.length === 0 ? ["*"] : patterns);
@@ -72,18 +72,10 @@ export async function leftOutOfMirror(
   { patterns, hasTopic, hasGroup }: TopicChoice,
   { isFirst }: { readonly isFirst: boolean },
 ): Promise<string[]> {
-  const [from, to] = await Promise.all([source.backupCalls(), target.backupCalls()]);
   const queues = once(async () =>
     (await source.queues()).filter(({ topic, group }) => hasTopic(topic) && hasGroup(group)),
   );
-  const view: MirrorView = {
-    source,
-    target,
-    featureLevel: Math.min(from.featureLevel, to.featureLevel),
-    hasTopic,
-    hasGroup,
-    queues,
-  };
+  const view: MirrorView = { source, target, hasTopic, hasGroup, queues };
   const searches = searchesOf(stateKinds, ({ isUsual, mirror }) => (isUsual && !isFirst ? [] : mirror.find?.(view)));
   return await findLeftOut({ [HIDDEN]: () => hiddenFromUser(source, patterns), ...searches });
 }

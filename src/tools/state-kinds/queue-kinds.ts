@@ -1,7 +1,6 @@
 /** The kinds of state of queue groups, share groups and schedules. */
 
 import { isDeepStrictEqual } from "node:util";
-import { features, supports } from "../../base/feature-level.ts";
 import { ifGiven } from "../../base/if-given.ts";
 import { namedThings } from "../../base/text/named-things.ts";
 import type { TopicPoint } from "../backup/restore-point.ts";
@@ -93,14 +92,8 @@ export const abandonment: StateKind = {
   definition: { copied: "" },
 };
 
-async function findRetrying({ queues, featureLevel }: BackupView | MirrorView): Promise<string[]> {
-  const retrying = (await queues()).filter((queue) => queue.retrying > 0);
-  if (!supports(featureLevel, features.exactCopies))
-    return namedQueues(
-      retrying,
-      `below feature level ${features.exactCopies.level}, the due times and attempts of postponed jobs in`,
-    );
-  const failing = retrying.filter(({ totals }) => totals.failedAttempts > 0);
+async function findRetrying({ queues }: BackupView | MirrorView): Promise<string[]> {
+  const failing = (await queues()).filter(({ retrying, totals }) => retrying > 0 && totals.failedAttempts > 0);
   return namedQueues(failing, "the last errors of retrying jobs in");
 }
 

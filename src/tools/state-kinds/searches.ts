@@ -2,7 +2,6 @@
 
 import { allows } from "../../base/access/access.ts";
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { namedThings } from "../../base/text/named-things.ts";
 import { scopedTitle } from "../../base/topics/display-name.ts";
 import type { QueueDescription, Quire } from "../../client/index.ts";
@@ -11,16 +10,14 @@ import type { QueueDescription, Quire } from "../../client/index.ts";
 type Searches = Readonly<Record<string, () => Promise<readonly string[]>>>;
 
 /**
- * A failed search must not fail a copy, so it only names its kind. A cluster that is too old for a search has no such
- * state.
+ * A failed search must not fail a copy, so it only names its kind. A Kafka cluster that is too old for a search has no
+ * such state.
  */
 export async function findLeftOut(searches: Searches): Promise<string[]> {
   const found = Object.entries(searches).map(([kind, search]) =>
     search().catch((thrown: unknown) => {
       if (!(thrown instanceof QuireError)) throw thrown;
-      return ["FEATURE_LEVEL_UNSUPPORTED", "UNSUPPORTED"].includes(thrown.reason)
-        ? []
-        : [`any ${kind}, which could not be listed (${thrown.reason})`];
+      return thrown.reason === "UNSUPPORTED" ? [] : [`any ${kind}, which could not be listed (${thrown.reason})`];
     }),
   );
   return (await Promise.all(found)).flat();
@@ -28,7 +25,6 @@ export async function findLeftOut(searches: Searches): Promise<string[]> {
 
 /** Lists hide what the user may not describe. @param topics names and patterns */
 export async function hiddenFromUser(quire: Quire, topics: readonly string[]): Promise<string[]> {
-  if (!supports(await quire.backupCalls(), features.security)) return [];
   const { unrestricted, rules, user } = await quire.security.caller();
   const hides = (resource: "topic" | "group", pattern: string): boolean =>
     !unrestricted && !allows(rules, { operation: "describe", resource, name: pattern.replace(/\*.*/s, "*") });
@@ -42,8 +38,7 @@ export async function hiddenFromUser(quire: Quire, topics: readonly string[]): P
 /** Names the users, rules and quotas of a cluster, except those that its copy has too. */
 export async function accessOf(source: Quire, copy?: Quire): Promise<string[]> {
   const read = async (quire: Quire | undefined) => {
-    if (quire === undefined || !supports(await quire.backupCalls(), features.security))
-      return { users: [], rules: [], quotas: [] };
+    if (quire === undefined) return { users: [], rules: [], quotas: [] };
     const [users, rules, quotas] = await Promise.all([
       quire.security.users(),
       quire.security.rules(),

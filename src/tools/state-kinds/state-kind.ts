@@ -68,7 +68,6 @@ interface InDefinition {
 
 export interface BackupView {
   readonly quire: Quire;
-  readonly featureLevel: number;
   readonly manifest: Manifest;
   /** Returns the queue groups of the saved topics. */
   queues(): Promise<readonly QueueDescription[]>;
@@ -85,8 +84,6 @@ export interface RestoreView {
 export interface MirrorView extends Pick<TopicChoice, "hasTopic" | "hasGroup"> {
   readonly source: Quire;
   readonly target: Quire;
-  /** The lower one of the two clusters. */
-  readonly featureLevel: number;
   /** Returns the chosen queue groups of the source. */
   queues(): Promise<readonly QueueDescription[]>;
 }

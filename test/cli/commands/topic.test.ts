@@ -81,13 +81,6 @@ test("records are trimmed before an offset in one partition, or before a time in
   assert.equal(cluster.partition("trims", 1).logStart, 2);
 });
 
-test("a compacted topic is not created in a cluster whose brokers would ignore the setting", async () => {
-  const { code, stderr } = await quire(["topic", "create", "state", "--cleanup", "compact"]);
-  assert.notEqual(code, 0);
-  assert.match(stderr, /compaction needs feature level 6/);
-  assert.equal(cluster.topics.has("state"), false);
-});
-
 test("promote writes only to the companions of the chosen topics", async () => {
   for (const name of ["late", "late.quire-delayed", "latest", "other.quire-delayed"]) cluster.createTopic(name, 1);
   const { code, stdout } = await quire(["topic", "promote", "late*", "--json"]);

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   isComplete,
-  isUnreported,
   metadataNote,
   missingInCluster,
   missingInTopic,
@@ -22,7 +21,7 @@ const clusterOf = (
   leaderlessPartitions: 0,
   movingPartitions: 0,
   underReplicatedPartitions: 0,
-  featureLevel: 2,
+  featureLevel: 11,
   incompleteReplicas: brokers.reduce((sum, { incompleteReplicas = 0 }) => sum + incompleteReplicas, 0),
   incomplete: [],
   brokers: brokers.map((broker, at) => ({
@@ -36,6 +35,7 @@ const clusterOf = (
       incarnation: "",
       replicas: 4,
       leaders: 1,
+      incompleteReplicas: 0,
       conditions: [],
     },
     ...broker,
@@ -45,9 +45,8 @@ const clusterOf = (
 
 test("a cluster is complete only if every replica is known to be complete", () => {
   assert.deepEqual(missingInCluster(clusterOf([{}, {}])), []);
-  const { incompleteReplicas: _, ...older } = clusterOf([{}, {}]);
-  assert.equal(isComplete(older), false);
-  assert.match(missingInCluster(older).join(), /Unknown .* older release/);
+  assert.equal(isComplete(clusterOf([{}, {}])), true);
+  assert.equal(isComplete(clusterOf([{}, { incompleteReplicas: 1, conditions: ["unknown"] }])), false);
   assert.equal(isComplete(clusterOf([{}], { controllerNodeId: 0 })), false);
 });
 
@@ -90,16 +89,7 @@ test("the incomplete replicas of a topic are added up for each broker, and unkno
     partitionStates: [at("complete", "behind"), at("complete", "joining"), at("unknown", "complete")],
   } as unknown as TopicDescription;
   assert.deepEqual(missingInTopic(topic), [
-    "Broker 1: 1 replica, 2 records missing (unknown: a broker did not answer or runs an older release)",
+    "Broker 1: 1 replica, 2 records missing (unknown: a broker did not answer)",
     "Broker 2: 2 replicas incomplete, 4 records missing (behind; new, without a vote yet)",
   ]);
-});
-
-test("a cluster with brokers of release 0.1.0 is unreported only if nothing is known to be missing", () => {
-  const oldest = { incompleteReplicas: 4, conditions: ["unknown"] as const };
-  const newer = { featureLevel: 2 };
-  assert.equal(isUnreported(clusterOf([newer, oldest])), true);
-  assert.equal(isUnreported(clusterOf([newer, { ...oldest, featureLevel: 2 }])), false);
-  assert.equal(isUnreported(clusterOf([{ ...newer, conditions: ["behind"] }, oldest])), false);
-  assert.equal(isUnreported(clusterOf([newer, oldest], { leaderlessPartitions: 1 })), false);
 });

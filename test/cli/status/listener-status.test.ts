@@ -1,13 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../src/base/feature-level.ts";
 import { listenerAdvice } from "../../../src/cli/status/listener-status.ts";
 
 const adviceFor = (...addresses: (string | undefined)[]) =>
-  listenerAdvice({
-    featureLevel: features.kafka.level,
-    brokers: addresses.map((kafka, at) => ({ nodeId: at + 1, ...(kafka !== undefined && { listeners: { kafka } }) })),
-  });
+  listenerAdvice(
+    addresses.map((kafka, at) => ({ nodeId: at + 1, ...(kafka !== undefined && { listeners: { kafka } }) })),
+  );
 
 test("there is no advice if no broker serves Kafka's clients, or each at its own address", () => {
   assert.deepEqual(adviceFor(undefined, undefined), []);
@@ -25,10 +23,7 @@ test("a broker that may still be starting is not said to lack the setting", () =
     { nodeId: 2, alive: false },
     { nodeId: 3, alive: true, incompleteReplicas: 1 },
   ];
-  assert.deepEqual(listenerAdvice({ featureLevel: features.kafka.level, brokers }), []);
+  assert.deepEqual(listenerAdvice(brokers), []);
   const started = { nodeId: 4, alive: true, incompleteReplicas: 0 };
-  assert.match(
-    listenerAdvice({ featureLevel: features.kafka.level, brokers: [...brokers, started] }).join(),
-    /lead: 4\. Set/,
-  );
+  assert.match(listenerAdvice([...brokers, started]).join(), /lead: 4\. Set/);
 });

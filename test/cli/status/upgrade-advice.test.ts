@@ -14,6 +14,7 @@ const broker = (nodeId: number, featureLevel?: number): ClusterDescription["brok
     incarnation: "",
     replicas: 0,
     leaders: 0,
+    incompleteReplicas: 0,
     conditions: [],
   },
   ...(featureLevel !== undefined && { featureLevel }),

@@ -19,7 +19,7 @@ const having = (kind: string, severity: Problem["severity"] = "critical"): Clust
   problems: [{ kind, severity, summary: "S", remedy: "R", sinceMs: 0, nodeId: 2, topic: undefined, group: undefined }],
 });
 
-test("without --check, the exit code is 3 only while a partition accepts no records, as in release 0.4.0", () => {
+test("without --check, the exit code is 3 only while a partition accepts no records", () => {
   const withFullDisk = (leaders: number): ClusterStatus => ({
     ...having("DISK_FULL"),
     brokers: HEALTHY.brokers.map((broker) =>

@@ -155,7 +155,7 @@ class FakeSource implements StatisticsSource {
       { kind: "connection", name: "2-k3f9xa-17", busy: 0.61, operations: 9_400, waiting: 0.1, client },
       { kind: "user", name: "", busy: 0.02, operations: 100, waiting: 0.3 },
     ] as const;
-    return { sources, unreportedBrokers: [], outdatedBrokers: [3] };
+    return { sources, unreportedBrokers: [3], outdatedBrokers: [] };
   };
   groups: StatisticsSource["groups"] = async ({ contains = "", order = "name" } = {}) => {
     this.orders.push(order);
@@ -212,7 +212,7 @@ test("top shows the busiest topics first, and other orders and lists after a key
 test("the load names a busy connection by its id and client, and says which broker is missing", async (t) => {
   const { press } = await startTop(t, new FakeSource(), new FakeTerminal({ columns: 80, rows: 24 }));
   const text = await press("l");
-  assert.match(text, /Broker 3 runs an older release, so its load is missing/);
+  assert.match(text, /Broker 3 did not answer, so its load is missing/);
   assert.match(
     text,
     /connection +2-k3f9xa-17 +61 % +9,400\/s +10 % +ada +amqp 10\.0\.0\.7:51822.*\nuser +\(no login\)/,

@@ -30,7 +30,8 @@ async function serve(
   const server = new grpc.Server();
   context.after(() => server.forceShutdown());
   server.addService(clusterService, {
-    WatchMetadata: (call: grpc.ServerWritableStream<unknown, unknown>) => call.write({ snapshot: { clusterId: "c" } }),
+    WatchMetadata: (call: grpc.ServerWritableStream<unknown, unknown>) =>
+      call.write({ snapshot: { clusterId: "c", featureLevel: 11 } }),
   });
   server.addService(securityService, {
     GetCaller: (call: grpc.ServerUnaryCall<unknown, unknown>, done: grpc.sendUnaryData<unknown>) => {

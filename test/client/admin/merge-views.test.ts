@@ -57,11 +57,6 @@ test("a removed broker that an older view still reaches has no broken link", () 
   assert.deepEqual([merged.brokers.length, merged.brokenLinks], [3, []]);
 });
 
-test("the view of an older release, which does not name its broker, stays as it is", () => {
-  const view = { ...viewOf(1, [2], { leaderlessPartitions: 2 }), nodeId: 0 };
-  assert.deepEqual(merge(view), { ...view.cluster, answeredBy: [], brokenLinks: [] });
-});
-
 test("a reported link stays a problem only while its brokers have not answered themselves", () => {
   const link = { kind: "LINK_BROKEN", nodeId: 1 };
   assert.ok(isUpheld(link, merge(viewOf(3, [1, 2]))));

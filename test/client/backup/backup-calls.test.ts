@@ -13,10 +13,6 @@ const answering = (response: object): BackupCalls =>
     metadata: { calls: { call: async () => ({ ...response, nextPageToken: "" }) } },
   } as unknown as BackupClient);
 
-test("the groups that a broker below feature level 7 lists are not taken for Kafka's", async () => {
-  assert.deepEqual(await answering({ groups: [{ name: "billing", kafka: null }] }).kafkaGroups(), []);
-});
-
 test("a partition that does not answer is not taken for one without an offset, and matters only in a wanted topic", async () => {
   const partitions = [
     { topic: "orders", partition: 0, progress: { offset: 3, error: null } },

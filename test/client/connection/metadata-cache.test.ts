@@ -19,7 +19,7 @@ test("a leader with a lower term never replaces one with a higher term", () => {
       ],
       deletedTopics: [],
       controllerNodeId: 1,
-      featureLevel: 0,
+      featureLevel: 11,
       partitions: [],
     });
   report(1, 5);
@@ -39,7 +39,7 @@ test("a leader with a lower term never replaces one with a higher term", () => {
   // A broker that still has the former topic cannot hide the leaders of the new one.
   assert.equal(cache.applyHint("t", 0, { nodeId: 3, term: 6, address: "b3", topicId: "id" }), false);
   assert.equal(cache.leader("t", 0)?.address, "b2");
-  // Brokers of 0.1.0 name no id.
+  // A hint may name no id.
   assert.equal(cache.applyHint("t", 0, { nodeId: 1, term: 2, address: "b1", topicId: "" }), true);
 });
 
@@ -53,11 +53,11 @@ test("a delta changes only its own partitions, and none of another topic with th
   });
   const brokers = [1, 2].map((nodeId) => ({ nodeId, address: `b${nodeId}`, rack: "", alive: true }));
   const topic = { name: "t", topicId: "id", batchBytesMax: 0, growths: [], partitions: [led(0, 1, 1), led(1, 1, 1)] };
-  const unchanged = { brokers: [], topics: [], deletedTopics: [], controllerNodeId: 1, featureLevel: 0 };
+  const unchanged = { brokers: [], topics: [], deletedTopics: [], controllerNodeId: 1, featureLevel: 11 };
   cache.applySnapshot({
     clusterId: "c",
     controllerNodeId: 1,
-    featureLevel: 0,
+    featureLevel: 11,
     brokers,
     topics: [topic],
     limits: null,
@@ -77,7 +77,7 @@ test("a snapshot without a topic removes it, unless it is only known from a look
     cache.applySnapshot({
       clusterId: "c",
       controllerNodeId: 1,
-      featureLevel: 0,
+      featureLevel: 11,
       brokers: [],
       topics,
       limits: null,
@@ -104,7 +104,7 @@ test("an incomplete snapshot removes no topics that sort after its last one", ()
   const snapshot = {
     clusterId: "c",
     controllerNodeId: 1,
-    featureLevel: 0,
+    featureLevel: 11,
     brokers: [],
     limits: null,
     answeredByNodeId: 1,
@@ -122,7 +122,7 @@ test("a snapshot removes a topic that was looked up long ago and has been in no 
   cache.applySnapshot({
     clusterId: "c",
     controllerNodeId: 1,
-    featureLevel: 0,
+    featureLevel: 11,
     brokers: [],
     topics: [],
     limits: null,
@@ -132,8 +132,8 @@ test("a snapshot removes a topic that was looked up long ago and has been in no 
   assert.equal(cache.topic("t"), undefined);
 });
 
-test("a client chooses a connected follower in its rack, unless the leader is there or the brokers are too old", () => {
-  const near = ({ featureLevel = 10, leaderNodeId = 1, down = 0 }): string | undefined => {
+test("a client chooses a connected follower in its rack, unless the leader is there", () => {
+  const near = ({ leaderNodeId = 1, down = 0 }): string | undefined => {
     const cache = new MetadataCache(new FakeClock(), "b");
     const partitions = [{ partition: 0, leaderNodeId, term: 1, replicaNodeIds: [1, 3, 4] }];
     cache.applyDelta({
@@ -146,15 +146,10 @@ test("a client chooses a connected follower in its rack, unless the leader is th
       topics: [{ name: "t", topicId: "id", batchBytesMax: 0, growths: [], partitions }],
       deletedTopics: [],
       controllerNodeId: 1,
-      featureLevel,
+      featureLevel: 11,
       partitions: [],
     });
     return cache.nearFollower("t", 0);
   };
-  assert.deepEqual([{}, { down: 3 }, { leaderNodeId: 4 }, { featureLevel: 9 }].map(near), [
-    "b3",
-    "b4",
-    undefined,
-    undefined,
-  ]);
+  assert.deepEqual([{}, { down: 3 }, { leaderNodeId: 4 }].map(near), ["b3", "b4", undefined]);
 });

@@ -80,7 +80,7 @@ test("a client that watches all topics leaves a suspected broker only once it is
 test("a topic that is deleted between its lookup and its first snapshot leaves the cache without a further snapshot", async (context) => {
   const { clock, cache, watcher, answers } = watching(context);
   const topic = (name: string) => ({ name, topicId: name, batchBytesMax: 0, growths: [], partitions: [] });
-  const common = { controllerNodeId: 1, featureLevel: 0, brokers: [] };
+  const common = { controllerNodeId: 1, featureLevel: 11, brokers: [] };
   const heartbeatAfter = (delayMs: number): void => {
     clock.advance(delayMs);
     answers.emit("data", { change: "heartbeat", heartbeat: {} });

@@ -38,7 +38,7 @@ test("a group from latest reads new partitions from their first record, also aft
   assert.equal(again.assignment().length, 3);
 });
 
-test("with a coordinator of an earlier release, a group from latest begins at the end of each partition when it is first assigned", async (context) => {
+test("if the coordinator has committed no start offsets, a group from latest begins at the end of each partition when it is first assigned", async (context) => {
   const { cluster, topic, handled, consume } = await setUp(context);
   cluster.groups.setsStartOffsets = false;
   await using _consumer = await consume();

@@ -323,7 +323,7 @@ test("the options of all handlers of an event apply, and Nest's hooks surround t
   assert.deepEqual([order, retries.attempts, limits.rate, steps], ["key", 10, 5, ["start", "handler", "end"]]);
 });
 
-test("a server starts with handlers and options that it has to ignore, as in release 0.2.0, and warns of them", async (context) => {
+test("a server starts with handlers and options that it has to ignore, and warns of them", async (context) => {
   const warn = context.mock.method(Logger.prototype, "warn", () => {});
   await using memory = await startTestCluster({ brokers: 1 });
   const client = await memory.connect();

@@ -20,9 +20,8 @@ async function growingTopic(context: TestContext, options: Partial<ConnectOption
   cluster.createTopic("t");
   const growths: Growth[] = [];
   let fenced = 1;
-  const [topicMetadata, metadata] = [cluster.topicMetadata.bind(cluster), cluster.metadata.bind(cluster)];
+  const topicMetadata = cluster.topicMetadata.bind(cluster);
   cluster.topicMetadata = (name) => ({ ...topicMetadata(name), growths: growthMessages(growths) });
-  cluster.metadata = (nodeId) => ({ ...metadata(nodeId), featureLevel: 10 });
   const refusalOf = ({ partition, routedBy, batch }: ProduceBatch): QuireError | undefined => {
     const isWritten = cluster
       .partition("t", partition)

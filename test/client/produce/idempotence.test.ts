@@ -176,7 +176,7 @@ test("a named producer fences the earlier one, whose sends are all rejected from
 test("if the cluster refuses a producer id, sends are rejected with its reason, and the next one asks again", async (context) => {
   const { cluster, quire } = await connected(context, { producer: "billing-1", deliveryTimeoutMs: 300 });
   cluster.createTopic("t");
-  cluster.onInitProducer = () => new QuireError("UNSUPPORTED", "an old broker");
+  cluster.onInitProducer = () => new QuireError("UNSUPPORTED", "refused");
   await assert.rejects(quire.topic("t").send("a"), { reason: "UNSUPPORTED" });
   cluster.onInitProducer = () => new QuireError("QUOTA_EXCEEDED", "too many names");
   await assert.rejects(quire.topic("t").send("b"), { reason: "QUOTA_EXCEEDED" });

@@ -58,10 +58,3 @@ test("a queue group waits only if it has an order", async (t) => {
     "  Queue group fifo: 1 unfinished job",
   ]);
 });
-
-test("an unfinished upgrade is named, because some readers keep their order only at the new level", async (t) => {
-  const { quire, lines } = await start(t);
-  const cluster = await quire.cluster();
-  t.mock.method(quire, "cluster", async () => ({ ...cluster, featureLevel: 10 }));
-  assert.match((await lines()).join("\n"), /feature level 10\. Below level 11, offline MQTT devices/);
-});

@@ -1,8 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { features } from "../../../src/base/feature-level.ts";
-import { featureRefusal } from "../../../src/base/refusals.ts";
-import { bytes, type ListJobsOptions, type Queue } from "../../../src/client/index.ts";
+import { bytes } from "../../../src/client/index.ts";
 import type { FlowAnswer, JobAnswer, JobsAnswer, WholeSchedule } from "../../../src/console/api/messages.ts";
 import { editable, newDataOf } from "../../../src/console/web/model/content.ts";
 import { queueChangeOf, queueFormOf } from "../../../src/console/web/model/queue-form.ts";
@@ -51,7 +49,7 @@ test("a job is found by its id, moved, promoted, and then has its whole result",
 });
 
 test("dead letters come newest first, and only the chosen ones are discarded", async (t) => {
-  const { clock, topic, queue, job, ids, change } = await start(t);
+  const { clock, topic, job, ids, change } = await start(t);
   await topic.work("g", function deliver(value) {
     throw new Error(`bounced ${value}`);
   });
@@ -64,12 +62,6 @@ test("dead letters come newest first, and only the chosen ones are discarded", a
   assert.deepEqual((await change("discard-dead", { job: [] })).json, { count: 0 });
   await change("discard-dead", { job: [0, 2].map((offset) => ({ partition: 0, offset })) });
   assert.deepEqual(await ids("state=dead"), ["d", "b"]);
-
-  const list = queue.jobs.bind(queue);
-  t.mock.method(Object.getPrototypeOf(queue) as Queue, "jobs", (state: "dead", options: ListJobsOptions) =>
-    options.order ? Promise.reject(featureRefusal(features.jobFeatures, 8)) : list(state, options),
-  );
-  assert.deepEqual(await ids("state=dead"), ["b", "d"], "a cluster that cannot sort them still lists them");
 });
 
 test("a parent is blocked, and its child leads to the whole flow", async (t) => {

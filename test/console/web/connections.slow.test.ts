@@ -38,7 +38,6 @@ const connections: ConnectionPage = {
   total: 1,
   next: undefined,
   unreportedBrokers: [3],
-  outdatedBrokers: [4, 5],
 };
 
 test(
@@ -47,7 +46,6 @@ test(
   async (t) => {
     const { page, server } = await openConsole(t, "/connections", { connections }, PHONE);
     await page.getByText("Broker 3 did not answer").waitFor();
-    await page.getByText("Brokers 4, 5 run an older release").waitFor();
     assert.equal(await page.evaluate("document.documentElement.scrollWidth"), PHONE.viewport.width);
     const targets = await page.evaluate(
       `[...document.querySelectorAll(".subscriptions a")].map((link) => link.getAttribute("href"))`,

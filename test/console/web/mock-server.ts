@@ -37,7 +37,6 @@ export interface MockOptions {
   readonly endlessSearch?: boolean;
   /** Replaces values of the brokers, in the order of their ids. */
   readonly brokers?: readonly Partial<BrokerStatistics>[];
-  /** Default: the cluster has feature level 3. */
   readonly transactions?: TransactionList;
   /** The dead half messages of the topic `orders`. */
   readonly halfMessages?: readonly object[];
@@ -95,7 +94,7 @@ export function startMockServer(options: MockOptions = {}): MockServer {
       response.once("close", () => searches.delete(response));
       return search(cluster, url.searchParams, response, options.endlessSearch ?? false);
     }
-    if (path[0] === "transactions") return listTransactions(response, options);
+    if (path[0] === "transactions") return json(response, options.transactions ?? NO_TRANSACTIONS);
     if (path.at(-1) === "half-messages") return json(response, readHalfMessages(path, options));
     if (path[0] === "amqp") {
       if (path[1] === "object") return json(response, options.amqp?.["details"]?.[0]);
@@ -154,11 +153,7 @@ function readHalfMessages(path: readonly string[], { halfMessages: items = [] }:
   return path[0] === "topics" ? { items } : { topics, unreportedBrokers: [] };
 }
 
-function listTransactions(response: ServerResponse, { transactions }: MockOptions): void {
-  if (transactions === undefined)
-    json(response, { reason: "FEATURE_LEVEL_UNSUPPORTED", message: "transactions need feature level 4" }, 409);
-  else json(response, transactions);
-}
+const NO_TRANSACTIONS: TransactionList = { open: [], total: 0, unreportedBrokers: [], held: undefined };
 
 async function bodyOf(request: IncomingMessage): Promise<unknown> {
   let text = "";

@@ -25,7 +25,6 @@ const unattended = (group: string) => ({
   kind: "QUEUE_NO_WORKER",
   severity: "warning",
   summary: `Queue group ${group} has no worker`,
-  // The remedy of release 0.3.0.
   remedy: `Start its workers, or run \`quire queue delete ${group} --topic orders\``,
   sinceMs: 0,
   topic: "orders",

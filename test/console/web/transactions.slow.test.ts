@@ -44,9 +44,3 @@ test("a read-only console offers no abort", options, async (t) => {
   await page.getByRole("row", { name: /1007-42/ }).waitFor();
   assert.equal(await page.getByRole("button", { name: /Abort/ }).count(), 0);
 });
-
-test("a cluster below feature level 4 shows the way to transactions, and no error", options, async (t) => {
-  const { page } = await openConsole(t, "/transactions");
-  await page.getByText("quire cluster upgrade").waitFor();
-  assert.equal(await page.getByRole("button", { name: "Retry", exact: true }).count(), 0);
-});

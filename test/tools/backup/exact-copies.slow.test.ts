@@ -148,16 +148,6 @@ for (const way of ["mirror", "restore"] as const) {
     const { shareGroup, retries } = await target.topic.queue("mailer").describe();
     assert.deepEqual([shareGroup, retries.attempts], [true, 4]);
   });
-
-  test(`a ${way} to a cluster of feature level 9 works, and says that postponed jobs lose their times`, async (context) => {
-    const { source, target, copy, said } = await setUp(context);
-    await source.topic.send("postponed");
-    await source.work(1_000, (_, job) => job.retryAfter(HOUR_MS));
-    Object.defineProperty(target.calls, "featureLevel", { value: 9 });
-    await copy[way]();
-    assert.match(said(), /postponed jobs .* feature level 10/);
-    assert.deepEqual(await target.work(1_000), ["postponed 1"]);
-  });
 }
 
 test("a mirror follows several pages of postponed jobs until they are promoted or done", async (context) => {

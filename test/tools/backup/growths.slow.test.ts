@@ -114,7 +114,7 @@ test("a backup waits for the fences of a growth in progress", async (context) =>
   assert.deepEqual(await target.fences(), FENCES);
 });
 
-test("a restore refuses a topic that has the children already, and warns if the cluster is too old for fences", async (context) => {
+test("a restore refuses a topic that has the children already", async (context) => {
   const { source, target, backUp, restore } = await setUp(context);
   await source.growTwice();
   await backUp();
@@ -122,17 +122,6 @@ test("a restore refuses a topic that has the children already, and warns if the 
   await assert.rejects(restore(), /orders exists and lacks the fences of the backup.*create it with 1 partition/);
   await target.quire.topic("prepared").create({ partitions: 1 });
   assert.deepEqual([await restore({ name: "prepared" }), await target.fences("prepared")], ["", FENCES]);
-  Object.defineProperty(target.calls, "featureLevel", { value: 9 });
-  assert.match(await restore({ name: "old" }), /fences that keep the order of keys in .* need feature level 10/);
-  assert.deepEqual(await valuesIn(target.quire.topic("old")), ["1 2", "3 4", "", "5 6"]);
-});
-
-test("a compacted topic is not restored without its fences", async (context) => {
-  const { source, target, backUp, restore } = await setUp(context, { cleanup: "compact" });
-  await source.growTwice();
-  await backUp();
-  Object.defineProperty(target.calls, "featureLevel", { value: 9 });
-  await assert.rejects(restore(), { reason: "FEATURE_LEVEL_UNSUPPORTED", message: /deleted keys would come back/ });
 });
 
 test("an incremental backup does not bring back a key whose tombstone the child has lost", async (context) => {

@@ -323,26 +323,6 @@ for (const fate of ["keeps", "has no room for", "restarts without"]) {
   });
 }
 
-test("only a backup with job features has format 5, and neither command writes them to a cluster below level 9", async (context) => {
-  const { quire, topic, calls, destination, backUp, restore, round, lines } = await setUp(context);
-  const format = async () =>
-    /\d+/.exec(String(await destination.store.get(`backups/${(await backUp()).manifest.id}.jsonl`)))?.[0];
-  await topic.queue("run").create();
-  await topic.send(1, { jobId: "a", tenant: "t", delayMs: HOUR_MS });
-  assert.equal(await format(), "1");
-  await topic.send(2, { retries: { attempts: 1 } });
-  assert.deepEqual([await format(), await format()], ["5", "5"]);
-  context.mock.getter(calls, "featureLevel", () => 8);
-  context.mock.method(calls, "currentLevel", async () => 8);
-  await assert.rejects(restore({ groups: false }), {
-    reason: "FEATURE_LEVEL_UNSUPPORTED",
-    message: /^numbers has flows/,
-  });
-  await round();
-  assert.match(lines.join(), /numbers\/0: target: .* need feature level 9/);
-  assert.equal((await quire.topic("copy.numbers").offsets("latest")).get(0), 0);
-});
-
 test("a round of a mirror copies only the changed details, and all of them for a group that is created again", async (context) => {
   const { quire, topic, calls, sendFlow, work, round } = await setUp(context);
   await topic.queue("run").create({ keepFinished: { ms: 24 * HOUR_MS } });

@@ -24,7 +24,6 @@ class Partition {
   compactedOffset = 0;
   term = 1;
   version = 1;
-  readonly featureLevel = 9;
   /** The offsets before the start whose records a queue group keeps. */
   kept: number[] = [];
   /** Stays, as during the attempts of one backup. */

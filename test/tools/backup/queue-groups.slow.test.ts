@@ -52,12 +52,18 @@ async function setUp(context: TestContext, settings?: TopicSettings) {
     );
     return quire.topic("restored");
   };
-  /** Makes the commands take the cluster for one of level 8, until the result is called. */
-  const pretendLevel8 = (): (() => void) => {
-    const { mock } = context.mock.getter(calls, "featureLevel", () => 8);
-    return () => mock.restore();
+  /** Makes a backup like one from below level 9, which lacks the records that compaction keeps only for jobs. */
+  const backUpWithoutHidden = async (): Promise<void> => {
+    const read = calls.export.bind(calls);
+    const { mock } = context.mock.method(calls, "export", (...[place, range]: Parameters<typeof read>) =>
+      read(place, { ...range, withHidden: false }),
+    );
+    const { manifest } = await backUp();
+    mock.restore();
+    const text = JSON.stringify(manifest, (key, value) => (key === "withHidden" ? undefined : value));
+    await destination.commit(JSON.parse(text));
   };
-  return { clock: cluster.clock, quire, destination, calls, topic, work, backUp, restore, pretendLevel8 };
+  return { clock: cluster.clock, quire, destination, calls, topic, work, backUp, restore, backUpWithoutHidden };
 }
 
 async function readOffsets(topic: Topic<number>): Promise<number[]> {
@@ -131,43 +137,16 @@ for (const [what, settings] of Object.entries({
   });
 }
 
-test("below level 9, a backup warns about hidden jobs and a restore refuses them; the next backup above it adds them", async (context) => {
-  const { clock, calls, topic, backUp, restore, pretendLevel8 } = await setUp(context, { cleanup: "compact" });
+test("a backup adds the hidden jobs that the chain of a backup from below level 9 lacks", async (context) => {
+  const { clock, topic, work, backUp, restore, backUpWithoutHidden } = await setUp(context, { cleanup: "compact" });
   for (const value of [1, 2]) await topic.send(value, { key: "k" });
   await clock.advance("10 minutes");
-  const upgrade = pretendLevel8();
-  assert.match(
-    (await backUp()).warnings.join(),
-    /^the backup may lack the unfinished jobs of numbers\/0 .*; run quire cluster upgrade/,
-  );
-  upgrade();
+  await backUpWithoutHidden();
+  await clock.advance("1 second");
   await backUp();
-  pretendLevel8();
-  await assert.rejects(restore(), { reason: "FEATURE_LEVEL_UNSUPPORTED", message: /or use --no-groups/ });
-  const restored = await restore({ groups: false });
-  const { batches } = await calls.export(
-    { topic: "restored", topicId: "", partition: 0 },
-    { offset: 0, endOffset: 2, withHidden: true },
-  );
-  assert.deepEqual([await readOffsets(restored), batches.length], [[1], 1]);
-});
-
-test("only a backup with hidden jobs has a format that earlier releases refuse, because they would give those records to readers", async (context) => {
-  const { clock, destination, topic, backUp } = await setUp(context, { cleanup: "compact" });
-  const formatOf = async (name: string): Promise<string | undefined> =>
-    /"format":(\d+)/.exec(`${await destination.store.get(`backups/${name}.jsonl`)}`)?.[1];
-  await topic.send(1, { key: "k" });
-  const { manifest: plain } = await backUp();
-  for (const value of [2, 3]) await topic.send(value, { key: "k" });
-  await clock.advance("10 minutes");
-  const { manifest } = await backUp();
-  await destination.noteUnfinished(
-    new Map(manifest.topics.flatMap(({ partitions }) => partitions.map(({ chain }) => ["chain", chain]))),
-  );
-  assert.deepEqual(
-    [await formatOf(plain.id), await formatOf(manifest.id), await formatOf("unfinished")],
-    ["1", "2", "2"],
-  );
+  const restored = await restore();
+  await work(restored);
+  assert.equal((await restored.queue("run").describe()).totals.done, 2);
 });
 
 test("a backup ends although a group without workers counts records as unfinished that compaction had removed before it began", async (context) => {
@@ -221,9 +200,8 @@ test("a repeated restore that had ended brings back nothing that was deleted, an
 });
 
 for (const records of [0, 1]) {
-  test(`below level 9, a repeated restore of ${records} records keeps changed settings and schedules`, async (context) => {
-    const { calls, topic, backUp, restore, pretendLevel8 } = await setUp(context);
-    pretendLevel8();
+  test(`a repeated restore of ${records} records keeps changed settings and schedules`, async (context) => {
+    const { calls, topic, backUp, restore } = await setUp(context);
     if (records > 0) await topic.send(1);
     await topic.schedule("report", 1, { cron: "0 0 1 6 *" });
     await backUp();
@@ -236,21 +214,17 @@ for (const records of [0, 1]) {
   });
 }
 
-test("a schedule keeps its overlap and missed, and is not restored below level 9", async (context) => {
-  const { quire, topic, backUp, restore, pretendLevel8 } = await setUp(context);
+test("a schedule keeps its overlap and missed", async (context) => {
+  const { quire, topic, backUp, restore } = await setUp(context);
   await topic.schedule("report", 1, { cron: "0 0 1 6 *", overlap: "wait", missed: "all" });
   await backUp();
-  const restored = await restore();
+  await restore();
   const [schedule] = await quire.schedules({ topic: "restored" });
   assert.deepEqual([schedule?.overlap, schedule?.missed], ["wait", "all"]);
-  await restored.delete();
-  pretendLevel8();
-  await assert.rejects(restore(), /schedule report has the option overlap or missed/);
 });
 
-test("below level 9, a repeated restore ends its own pause, but not that of a group that has worked since", async (context) => {
-  const { quire, calls, topic, work, backUp, restore, pretendLevel8 } = await setUp(context);
-  pretendLevel8();
+test("a repeated restore ends its own pause, but not that of a group that has worked since", async (context) => {
+  const { quire, calls, topic, work, backUp, restore } = await setUp(context);
   await topic.send(1);
   await work(topic);
   await topic.send(2);
@@ -289,15 +263,14 @@ test("a record that only a queue group has kept is restored as a job, and does n
 
 for (const level of [8, 9]) {
   test(`a dead letter is restored only with its record, which a backup at level ${level} ${level === 8 ? "lacks" : "has"} after compaction`, async (context) => {
-    const { clock, topic, work, backUp, restore, pretendLevel8 } = await setUp(context, { cleanup: "compact" });
-    if (level === 8) pretendLevel8();
+    const { clock, topic, work, backUp, restore, backUpWithoutHidden } = await setUp(context, { cleanup: "compact" });
     const worker = await topic.work("run", (_, job) => job.deadLetter("no good"));
     for (const value of [1, 2]) await topic.send(value, { key: "k" });
     await clock.advance("10 minutes");
     await worker.close();
     // A pass in the restored topic would make the group omit the offset.
     await topic.update({ settings: { cleanup: "delete" } });
-    await backUp();
+    await (level === 8 ? backUpWithoutHidden() : backUp());
     const restored = await restore();
     await restored.queue("run").retryDead("all");
     await work(restored);
@@ -349,14 +322,11 @@ test("in a restored partition, a job expires without a worker or a producer, and
   assert.deepEqual(values, [2, 3]);
 });
 
-test("a restored group keeps its filter, which a cluster below level 9 refuses before anything is written", async (context) => {
-  const { clock, topic, backUp, restore, pretendLevel8 } = await setUp(context);
+test("a restored group keeps its filter", async (context) => {
+  const { clock, topic, backUp, restore } = await setUp(context);
   await topic.queue("eu").create({ filter: { key: "eu" } });
   await topic.sendAll([1, 2], { key: (value) => (value === 1 ? "us" : "eu") });
   await backUp();
-  const upgrade = pretendLevel8();
-  await assert.rejects(restore(), { reason: "FEATURE_LEVEL_UNSUPPORTED", message: /queue group eu has a filter/ });
-  upgrade();
   const restored = await restore();
   await restored.sendAll([3, 4], { key: (value) => (value === 3 ? "us" : "eu") });
   const values: number[] = [];

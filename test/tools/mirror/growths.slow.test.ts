@@ -136,14 +136,6 @@ for (const [where, lostAt, lostFrom] of [
   }
 }
 
-test("a copy without fences counts a replaced job as done once it has the replacement", async (context) => {
-  const { source, target } = await setUp(context);
-  await source.replaceAcrossFence();
-  Object.defineProperty(target.calls, "featureLevel", { value: 9 });
-  await mirrorOf(context, source, target).once();
-  assert.deepEqual((await target.worked(60_000)).split(" ").sort(), ["original", "replacement"]);
-});
-
 test("the copy of a compacted topic compacts across its fences", async (context) => {
   const { source, target } = await setUp(context);
   await source.growTwice();
@@ -152,26 +144,6 @@ test("the copy of a compacted topic compacts across its fences", async (context)
   await target.topic.update({ settings: { cleanup: "compact" } });
   for (let round = 0; round < 5; round++) await target.cluster.clock.advance(4_000);
   assert.deepEqual(await valuesIn(target.topic), ["", "", "", "-"]);
-});
-
-test("a target below the level of growths gets the records, and the mirror says what it lacks", async (context) => {
-  const { source, target } = await setUp(context);
-  await source.growTwice();
-  Object.defineProperty(target.calls, "featureLevel", { value: 9 });
-  assert.match(await mirrorOf(context, source, target).once(), /new partitions without their fences.*level 10/);
-  assert.deepEqual(await valuesIn(target.topic), ["1 2", "3 4", "", "5 6"]);
-});
-
-test("the copy of a compacted topic gets its children only when the target can keep their fences", async (context) => {
-  const { source, target } = await setUp(context);
-  await source.topic.update({ settings: { cleanup: "compact", compactionLagMs: 3_600_000 } });
-  await source.growTwice();
-  Object.defineProperty(target.calls, "featureLevel", { value: 9, configurable: true });
-  assert.match(await mirrorOf(context, source, target).once(), /deleted keys would come back.*level 10/);
-  assert.deepEqual(await valuesIn(target.topic), ["1 2"]);
-  Object.defineProperty(target.calls, "featureLevel", { value: 10 });
-  assert.equal(await mirrorOf(context, source, target).once(), "");
-  assert.deepEqual(await target.fences(), FENCES);
 });
 
 test("a mirror writes nothing to an empty topic that has the children without their fences", async (context) => {

@@ -63,19 +63,6 @@ test("a mirror reports a retried dead letter after an unfinished job", async (co
   assert.match(await given.round(), SKIPS);
 });
 
-test("a mirror reports the done jobs that a target below level 9 would run again", async (context) => {
-  const given = await setUp(context);
-  await workAroundReminders(given);
-  const calls = await given.quire.backupCalls();
-  context.mock.getter(calls, "featureLevel", () => 8);
-  context.mock.method(given.quire, "backupCalls", async () => calls);
-  assert.match(
-    await given.round(),
-    /^queue group a of numbers: has done jobs that would run again in the target, .*quire cluster upgrade there$/,
-  );
-  assert.equal((await given.copy.queue("a").describe()).waiting, 4);
-});
-
 test("a mirror reports jobs that retention had passed before it began", async (context) => {
   const { clock, topic, round } = await setUp(context);
   await topic.update({ settings: { retentionMs: 60_000, segmentAgeMs: 60_000 } });
@@ -129,24 +116,13 @@ test("a job whose record compaction has replaced runs in a copy and in the copy 
   assert.deepEqual(values, { "copy.numbers": [2, 1], "copy.copy.numbers": [2, 1] });
 });
 
-test("a mirror reports a replaced job that a target below level 9 cannot store", async (context) => {
-  const given = await setUp(context);
-  await replaceReminder(given);
-  const calls = await given.quire.backupCalls();
-  context.mock.getter(calls, "featureLevel", () => 8);
-  context.mock.method(given.quire, "backupCalls", async () => calls);
-  assert.match(await given.round(), REPLACED);
-});
-
-test("a mirror reports a replaced job that an older source does not return", async (context) => {
+test("a mirror reports a replaced job that its copy lacks", async (context) => {
   const given = await setUp(context);
   await replaceReminder(given);
   const { source } = given.mirror.context;
   const { read } = source;
-  source.read = async (at, offset, options) => ({
-    ...(await read(at, offset, { ...options, withHidden: false })),
-    compactedOffset: undefined,
-  });
+  // Only the search for missing jobs reads a single byte. The copy is thus like one from below level 9.
+  source.read = (at, offset, options) => read(at, offset, { ...options, withHidden: options.bytesMax === 1 });
   assert.match(await given.round(), REPLACED);
 });
 
@@ -199,14 +175,13 @@ for (const [action, values] of [
   });
 }
 
-test("a mirror reports held keys that a target below level 9 cannot take, also after its upgrade", async (context) => {
+test("a mirror reports held keys whose dead letters count as done in a copy from below level 9", async (context) => {
   const given = await setUp(context);
   await holdKey(given);
-  const calls = await given.quire.backupCalls();
-  const level = context.mock.getter(calls, "featureLevel", () => 8);
-  context.mock.method(given.quire, "backupCalls", async () => calls);
-  assert.match(await given.round(), UNHELD);
-  level.mock.restore();
+  const { source } = given.mirror.context;
+  const { finishedJobs } = source;
+  source.finishedJobs = async (...args) => ({ ...(await finishedJobs(...args)), held: [] });
+  await given.round();
   const { mirror, lines } = mirrorOf(context, given.quire, "numbers");
   await mirror.followTopics(true);
   await mirror.followGroups();

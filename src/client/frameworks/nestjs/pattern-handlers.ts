@@ -58,8 +58,7 @@ export class PatternHandlers {
 }
 
 /**
- * The handlers of a pattern share one worker, so an option of one applies to all. In a conflict the first handler wins,
- * as in release 0.2.0.
+ * The handlers of a pattern share one worker, so an option of one applies to all. In a conflict the first handler wins.
  */
 function commonOptions(pattern: string, handlers: readonly MessageHandler[]): Record<string, unknown> {
   const options: Record<string, unknown> = {};

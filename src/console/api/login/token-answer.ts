@@ -18,7 +18,7 @@ const textOf = (value: unknown): string => (typeof value === "string" ? value : 
 
 /**
  * Returns the copy of an answer that oauth4webapi checks. The library requires fields that the console does not use,
- * and that release 0.3.0 did not require, so they get defaults. It needs no signature: TLS vouches for the ID token
+ * and that some providers leave out, so they get defaults. It needs no signature: TLS vouches for the ID token
  * (OpenID Connect Core 1.0, section 3.1.3.7), and the brokers verify the original JWT.
  */
 export function withDefaults({ id_token: idToken }: ProviderDocument, { issuer, clientId }: OpenIdSettings): Response {

@@ -41,21 +41,15 @@ export const CLOSE_EFFECT =
   "Its requests in progress may fail. Most clients connect again at once; " +
   "to keep one out, revoke its credential or its permissions first.";
 
-/** Returns a sentence for each reason why the list is incomplete. */
+/** Returns a sentence if the list is incomplete. */
 export function missingBrokerTexts(
-  { unreportedBrokers, outdatedBrokers }: Pick<ConnectionPage, "unreportedBrokers" | "outdatedBrokers">,
+  { unreportedBrokers }: Pick<ConnectionPage, "unreportedBrokers">,
   subject = "connections are",
 ): string[] {
-  const sentence = (nodeIds: readonly number[], one: string, many: string): string[] => {
-    if (nodeIds.length === 0) return [];
-    return [
-      nodeIds.length === 1
-        ? `Broker ${nodeIds[0]} ${one}, so its ${subject} missing.`
-        : `Brokers ${nodeIds.join(", ")} ${many}, so their ${subject} missing.`,
-    ];
-  };
+  if (unreportedBrokers.length === 0) return [];
   return [
-    ...sentence(unreportedBrokers, "did not answer", "did not answer"),
-    ...sentence(outdatedBrokers, "runs an older release", "run an older release"),
+    unreportedBrokers.length === 1
+      ? `Broker ${unreportedBrokers[0]} did not answer, so its ${subject} missing.`
+      : `Brokers ${unreportedBrokers.join(", ")} did not answer, so their ${subject} missing.`,
   ];
 }

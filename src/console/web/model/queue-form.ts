@@ -97,7 +97,7 @@ function parse({ isBoolean, quantity, placeholder }: Setting, text: string): unk
 
 /**
  * Returns the edited settings, and the remedies for invalid fields by path. Unedited settings are left out, because
- * another user may have changed them since, and because some need further permissions or a higher feature level.
+ * another user may have changed them since, and because some need further permissions.
  */
 export function queueChangeOf(
   queue: QueueSummary,

@@ -1,6 +1,5 @@
 /** Decides the texts, the order and the lines of the picture of a topic's writers and readers. */
 import type { TopicParty, TopicTraffic } from "../../../client/index.ts";
-import { missingBrokerTexts } from "./connections.ts";
 import { formatCount, formatDuration, lagBound, plural } from "./format.ts";
 
 export type Side = "writers" | "readers";
@@ -87,9 +86,3 @@ export function lineWidths({ writers, readers }: TopicTraffic): (party: TopicPar
   const most = Math.max(1, ...[...writers, ...readers].map(({ recordsPerSecond = 0 }) => recordsPerSecond));
   return ({ recordsPerSecond = 0 }) => WIDTH.min + (WIDTH.max - WIDTH.min) * Math.sqrt(recordsPerSecond / most);
 }
-
-/** Returns a sentence for each reason why clients may be missing. */
-export const missingClientTexts = ({ unreportedBrokers, outdatedBrokers }: TopicTraffic): string[] => [
-  ...missingBrokerTexts({ unreportedBrokers, outdatedBrokers: [] }, "clients are"),
-  ...(outdatedBrokers.length === 0 ? [] : ["The clients of other brokers are missing until the cluster is upgraded."]),
-];

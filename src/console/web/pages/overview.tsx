@@ -117,17 +117,14 @@ function Health({ answer }: { readonly answer: ClusterAnswer }) {
 }
 
 function Attention() {
-  const { problems = [], problemCount = 0, shortenedProblemKinds } = cluster.value.answer ?? {};
+  const { problems = [], shortenedProblemKinds } = cluster.value.answer ?? {};
   if (problems.length === 0) return null;
-  // Brokers before release 0.4.0 do not count the problems that they leave out by kind.
-  const unlisted = shortenedProblemKinds === undefined ? problemCount - problems.length : 0;
   return (
     <section id="attention" aria-label="Needs attention">
       <header class="section-head">
         <h2>Needs attention</h2>
       </header>
       <Problems problems={problems} shortenedProblemKinds={shortenedProblemKinds} />
-      {unlisted > 0 && <p class="muted">and {plural(unlisted, "more problem")}</p>}
     </section>
   );
 }

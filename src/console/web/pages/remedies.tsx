@@ -63,9 +63,7 @@ const updateQueue: OfferOf = (problem, { flags }) => {
   };
 };
 
-const updateTopic: OfferOf = ({ group, kafka }, { operand: topic, flags }) => {
-  // Brokers of release 0.3.0 name no topic for a group that falls behind.
-  if (group !== undefined && topic === "") return { text: "Show the group", href: links.group({ group, kafka }) };
+const updateTopic: OfferOf = (_problem, { operand: topic, flags }) => {
   const needs = onTopic("alter", topic);
   if ("partitions" in flags)
     return { text: "Add partitions", needs, open: () => addPartitions(topic, flags["partitions"]) };
@@ -154,8 +152,8 @@ function isElsewhere(offer: Offer): boolean {
 }
 
 /**
- * Puts links first and drastic changes last, whatever the order in the remedy, which may come from an older broker. A
- * drastic change is never the only offer.
+ * Puts links first and drastic changes last, whatever the order in the remedy. A drastic change is never the only
+ * offer.
  */
 function harmlessFirst(advised: readonly Offer[], problem: Problem): Offer[] {
   const pages = advised.filter((offer) => "href" in offer);

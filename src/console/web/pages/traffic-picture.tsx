@@ -8,17 +8,9 @@ import { useContext } from "preact/hooks";
 import { displayName } from "../../../base/topics/display-name.ts";
 import { PARTY_COUNT, partyKey } from "../../../base/traffic/topic-traffic.ts";
 import type { TopicParty, TopicTraffic } from "../../../client/index.ts";
+import { missingBrokerTexts } from "../model/connections.ts";
 import { formatRate } from "../model/format.ts";
-import {
-  inOrder,
-  lagText,
-  lineWidths,
-  missingClientTexts,
-  partyDetail,
-  partyTitle,
-  protocolText,
-  type Side,
-} from "../model/traffic.ts";
+import { inOrder, lagText, lineWidths, partyDetail, partyTitle, protocolText, type Side } from "../model/traffic.ts";
 import { Condition } from "../parts/mark.tsx";
 import { ActionButton } from "../parts/permitted.tsx";
 import { Loaded } from "../parts/state.tsx";
@@ -61,7 +53,7 @@ export function TrafficPicture({ topic, children }: PictureProps) {
       <Loaded polled={polled} rows={3}>
         {(traffic) => (
           <>
-            {missingClientTexts(traffic).map((text) => (
+            {missingBrokerTexts(traffic, "clients are").map((text) => (
               <p key={text} class="note warning">
                 {text}
               </p>
@@ -181,7 +173,7 @@ function Lines({
 }
 
 function Nobody({ side, topic, traffic }: SideProps) {
-  const isWhole = !traffic.hidesClients && missingClientTexts(traffic).length === 0;
+  const isWhole = !traffic.hidesClients && missingBrokerTexts(traffic, "clients are").length === 0;
   if (side === "writers") {
     return (
       <div class="party nobody">

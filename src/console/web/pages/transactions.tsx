@@ -3,7 +3,7 @@ import type { OpenTransaction, TransactionList } from "../../../client/index.ts"
 import type { AbortAnswer } from "../../api/messages.ts";
 import { formatCount, formatDuration, plural, UNKNOWN } from "../model/format.ts";
 import { formatPartitions, noneOpenText, omittedText, unreportedText } from "../model/transactions.ts";
-import { confirmChange, UpgradeButton } from "../parts/confirm.tsx";
+import { confirmChange } from "../parts/confirm.tsx";
 import { Figures } from "../parts/figures.tsx";
 import { Page } from "../parts/page.tsx";
 import { Loaded } from "../parts/state.tsx";
@@ -11,7 +11,7 @@ import { type Column, Table } from "../parts/table.tsx";
 import { toast } from "../parts/toast.tsx";
 import { usePolled } from "../shell/polled.ts";
 import { Protocols } from "../shell/protocol-pages.ts";
-import { pathOf, post, RequestError } from "../shell/requests.ts";
+import { pathOf, post } from "../shell/requests.ts";
 import { mayChange, onCluster } from "../shell/rights.ts";
 
 const POLL_MS = 2_000;
@@ -28,26 +28,13 @@ const COLUMNS: readonly Column<OpenTransaction>[] = [
 export function Transactions() {
   const polled = usePolled<TransactionList>("/transactions", POLL_MS);
   const protocols = useContext(Protocols);
-  const isUnsupported = polled.error instanceof RequestError && polled.error.reason === "FEATURE_LEVEL_UNSUPPORTED";
   return (
     <Page title="Transactions">
-      {isUnsupported ? (
-        <Unsupported />
-      ) : (
-        <Loaded polled={polled}>{(list) => <OpenTransactions list={list} onChange={polled.retry} />}</Loaded>
-      )}
+      <Loaded polled={polled}>{(list) => <OpenTransactions list={list} onChange={polled.retry} />}</Loaded>
       {protocols.map(({ TransactionsSection }) => TransactionsSection && <TransactionsSection />)}
     </Page>
   );
 }
-
-const Unsupported = () => (
-  <div class="empty">
-    <p>This cluster has no transactions yet, because they need feature level 4. Upgrade all brokers, then run:</p>
-    <pre>quire cluster upgrade</pre>
-    <UpgradeButton />
-  </div>
-);
 
 function OpenTransactions({ list, onChange }: { readonly list: TransactionList; readonly onChange: () => void }) {
   const unreported = unreportedText(list);

@@ -115,7 +115,7 @@ const upgrade = (): void =>
     run: change("/cluster/upgrade", {}, "The cluster has the newest feature level of its brokers"),
   });
 
-export const UpgradeButton = () => (
+const UpgradeButton = () => (
   <ActionButton needs={ALTER_CLUSTER} onClick={upgrade}>
     Upgrade the cluster
   </ActionButton>

@@ -1,9 +1,7 @@
 import { authorshipIn, type WithAuthorship } from "../../../base/access/authors.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { type Feature, features } from "../../../base/feature-level.ts";
 import type { ImportEntry, ImportOutcome } from "../../../base/import-entry.ts";
 import { limits } from "../../../base/limits.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import { finish } from "../../../base/scheduler/sliced.ts";
 import type { StatisticsPage } from "../../../client/admin/statistics-page.ts";
 import { type CallLimits, type Calls, LIMIT_NAMES } from "../../../client/connection/calls.ts";
@@ -12,7 +10,6 @@ import { checkNames, checkNumber } from "../../../client/options/option-checks.t
 import { plaintextError } from "../../../client/options/security-options.ts";
 import type { Init } from "../../../wire/messages/messages.ts";
 import type { UnaryMethod } from "../../../wire/method.ts";
-import { clusterService } from "../../../wire/services.ts";
 import { amqpLimits } from "../model/amqp-limits.ts";
 import { amqpService } from "../model/amqp-rpcs.ts";
 import { countOf, readDefinitions } from "../model/definitions-file.ts";
@@ -22,7 +19,6 @@ import type { AmqpGetMode } from "../model/get-modes.ts";
 import { type ListedObjects, objectFrom, objectMessage } from "../model/object-messages.ts";
 import { tableOfJson } from "../model/table-json.ts";
 import type { FormerTtl } from "../model/topology.ts";
-import { hasDetails } from "../model/vhost-details.ts";
 import type {
   AmqpDeclarations,
   AmqpDetails,
@@ -141,10 +137,7 @@ export class AmqpAdmin {
     callLimits: CallLimits = {},
   ): Promise<AmqpDetails<Kind>> {
     const request = { kind, ...nameOf("describe", at) };
-    return detailsOf(
-      kind,
-      await this.#calls.callUpgraded(amqpService.DescribeAmqpObject, request, callLimits).catch(explainUnsupported),
-    );
+    return detailsOf(kind, await this.#calls.call(amqpService.DescribeAmqpObject, request, callLimits));
   }
 
   /**
@@ -254,8 +247,6 @@ export class AmqpAdmin {
     const file = passwordsOnly ? readDefinitions({ users: whole.users }) : whole;
     if (!this.#options.maySendSecrets && file.users.some((user) => user.password !== "" || user.password_hash !== ""))
       throw plaintextError("a password hash");
-    // An older broker would ignore the field, and create the users.
-    if (passwordsOnly) await this.#checkLevel(features.userNotes, "an import of only passwords needs", options);
     const entries = new Map<string, ImportEntry>();
     let done = 0;
     for (const part of definitionsParts(file)) {
@@ -308,32 +299,11 @@ export class AmqpAdmin {
     callLimits: CallLimits,
     restored: WithAuthorship = {},
   ): Promise<void> {
-    if (object.kind === "vhost" && (object.spec.defaultQueueType ?? "classic") !== "classic")
-      await this.#checkLevel(features.amqpRules, "a default queue type needs", callLimits);
-    if (object.kind === "vhost" && hasDetails(object.spec))
-      await this.#checkLevel(features.amqpLimits, "a limit or description of a virtual host needs", callLimits);
     await this.#change(
       amqpService.DeclareAmqpObject,
       { object: objectMessage(object), ...(attach && { attach }), ...restored },
       callLimits,
     );
-  }
-
-  /**
-   * Refuses fields that the cluster's feature level lacks. A broker of release 0.3.0 would ignore the newer fields of a
-   * virtual host.
-   */
-  async #checkLevel(
-    feature: Feature,
-    subject: string,
-    { timeoutMs = this.#options.adminTimeoutMs, signal }: CallLimits,
-  ): Promise<void> {
-    const { metadata } = await this.#calls.call(
-      clusterService.GetMetadata,
-      { pageSize: 1 },
-      { timeoutMs, ...(signal && { signal }) },
-    );
-    requireFeature(metadata?.featureLevel ?? 0, feature, subject);
   }
 
   async #all<Kind extends AmqpKind>(
@@ -366,9 +336,7 @@ export class AmqpAdmin {
       pageSize,
       pageToken,
     };
-    const { objects, total, nextPageToken } = await this.#calls
-      .callUpgraded(amqpService.ListAmqpObjects, request, options)
-      .catch(explainUnsupported);
+    const { objects, total, nextPageToken } = await this.#calls.call(amqpService.ListAmqpObjects, request, options);
     return {
       items: objects.map((message) => ({ ...objectFrom(kind, message), ...authorshipIn(message) })),
       total,
@@ -383,9 +351,7 @@ export class AmqpAdmin {
     onOutcomeUnknown = () => {},
   ): Promise<Response> {
     const { timeoutMs = this.#options.adminTimeoutMs, signal } = given;
-    return this.#calls
-      .callUpgraded(method, request, { timeoutMs, ...(signal && { signal }) }, onOutcomeUnknown)
-      .catch(explainUnsupported);
+    return this.#calls.call(method, request, { timeoutMs, ...(signal && { signal }) }, onOutcomeUnknown);
   }
 }
 
@@ -410,15 +376,4 @@ function refuseRetry(): never {
     "WRITE_OUTCOME_UNKNOWN",
     "the request has failed, but may have been carried out; check the queues before you repeat it",
   );
-}
-
-/**
- * Explains the refusal of a broker that does not know a request. A broker that names a field knows the request, and
- * refuses it for this object, such as a stream.
- */
-function explainUnsupported(error: unknown): never {
-  if (!(error instanceof QuireError) || error.reason !== "UNSUPPORTED" || "field" in error.details) throw error;
-  throw new QuireError("UNSUPPORTED", "the brokers run a release without this AMQP request; upgrade them", {
-    cause: error,
-  });
 }

@@ -1,4 +1,3 @@
-import { features, supports } from "../../../base/feature-level.ts";
 import { namedThings } from "../../../base/text/named-things.ts";
 import type { Quire } from "../../../client/index.ts";
 import type { StateKind } from "../../../tools/state-kinds/state-kind.ts";
@@ -33,7 +32,6 @@ export const amqpKind: StateKind = {
 };
 
 async function objectsOf(quire: Quire): Promise<Set<string>> {
-  if (!supports(await quire.backupCalls(), features.amqp)) return new Set();
   const lists = await quire.amqp().storedObjects({});
   return new Set([
     ...lists.vhost.flatMap(({ name }) => (name === "/" ? [] : `virtual host ${name}`)),

@@ -1,4 +1,3 @@
-import { QuireError } from "../../../client/index.ts";
 import { PAGE_FIELDS, pageOf } from "../../../console/api/read-routes.ts";
 import { type Route, readRoute } from "../../../console/api/routes.ts";
 import { AMQP_KINDS } from "../model/descriptions.ts";
@@ -8,14 +7,7 @@ import { messageRoutes } from "./message-routes.ts";
 
 /** The requests about AMQP objects and messages. Names are parameters, because they can contain slashes. */
 export const amqpRoutes: readonly Route[] = [
-  readRoute("/amqp", [], async (quire): Promise<AmqpAnswer> => {
-    try {
-      return { vhosts: await quire.amqp().list("vhost") };
-    } catch (thrown) {
-      if (thrown instanceof QuireError && thrown.reason === "UNSUPPORTED") return { vhosts: [] };
-      throw thrown;
-    }
-  }),
+  readRoute("/amqp", [], async (quire): Promise<AmqpAnswer> => ({ vhosts: await quire.amqp().list("vhost") })),
   readRoute("/amqp/objects", ["kind", "vhost", "source", ...PAGE_FIELDS], async (quire, fields) => {
     const selection = {
       vhost: fields.text("vhost"),

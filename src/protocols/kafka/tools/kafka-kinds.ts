@@ -1,5 +1,3 @@
-import { features, supports } from "../../../base/feature-level.ts";
-import { namedThings } from "../../../base/text/named-things.ts";
 import type { StateKind } from "../../../tools/state-kinds/state-kind.ts";
 
 const WITH_CONSUMER_GROUPS = { omitted: "", notNamedBecause: "the search for consumer groups includes Kafka's" };
@@ -17,31 +15,8 @@ const offsets: StateKind = {
 const offsetMetadata: StateKind = {
   name: "metadata of Kafka offsets",
   storedIn: { modules: ["kafka-groups"] },
-  backup: {
-    copied: "",
-    find({ manifest, featureLevel }) {
-      if (supports(featureLevel, features.exactCopies)) return [];
-      const names = manifest.topics.flatMap(({ partitions }) =>
-        partitions.flatMap(({ kafkaGroups = [] }) => kafkaGroups.map(({ group }) => group)),
-      );
-      return namedThings(
-        names,
-        "Kafka group",
-        `below feature level ${features.exactCopies.level}, any offset metadata of`,
-      );
-    },
-  },
-  mirror: {
-    copied: "",
-    async find({ source, featureLevel, hasGroup }) {
-      if (supports(featureLevel, features.exactCopies)) return [];
-      const names = (await (await source.backupCalls()).kafkaGroups()).map(({ name }) => name).filter(hasGroup);
-      const [level, part] = !supports(featureLevel, features.kafka)
-        ? [features.kafka.level, "the offsets"]
-        : [features.exactCopies.level, "any offset metadata"];
-      return namedThings(names, "Kafka group", `below feature level ${level}, ${part} of`);
-    },
-  },
+  backup: { copied: "" },
+  mirror: { copied: "" },
   definition: WITH_CONSUMER_GROUPS,
 };
 

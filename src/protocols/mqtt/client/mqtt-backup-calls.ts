@@ -1,4 +1,3 @@
-import { features, supports } from "../../../base/feature-level.ts";
 import { type BackupClient, LeaderCalls } from "../../../client/backup/leader-calls.ts";
 import type * as messages from "../../../wire/generated/messages.ts";
 import type { Init } from "../../../wire/messages/messages.ts";
@@ -23,7 +22,6 @@ export class MqttBackupCalls {
   /** Asks the controller first, because another broker may not know of the first use of MQTT yet. */
   async sources({ withCoordinators = false } = {}): Promise<messages.ListMqttSourcesResponse> {
     const { calls, cache } = this.#client.metadata;
-    if (!supports(cache, features.mqtt)) return { version: 0, topics: [], coordinators: [] };
     return await calls.callAt(
       cache.address(cache.controllerNodeId),
       backupService.ListMqttSources,

@@ -21,7 +21,7 @@ export interface MqttMappingRequest extends Omit<Mapping, "partitions" | "levels
   readonly partitions?: number | undefined;
   /**
    * The levels of an MQTT topic that choose its partition, counted from 1, such as `[2, 4]` for Sparkplug. With `[]`,
-   * the whole MQTT topic does. Default: as before. Needs feature level 10.
+   * the whole MQTT topic does. Default: as before.
    */
   readonly levels?: readonly number[] | undefined;
 }

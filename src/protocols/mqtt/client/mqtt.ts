@@ -1,7 +1,5 @@
 import { QuireError } from "../../../base/errors.ts";
-import { features } from "../../../base/feature-level.ts";
 import { limits } from "../../../base/limits.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import { shown } from "../../../base/shown.ts";
 import { type CallLimits, type Calls, LIMIT_NAMES } from "../../../client/connection/calls.ts";
 import type { ClientOptions } from "../../../client/options/connect-options.ts";
@@ -11,7 +9,6 @@ import { withoutMarks } from "../../../client/shared/without-marks.ts";
 import type { ImportMqttUsersRequest, ImportMqttUsersResponse } from "../../../wire/generated/messages.ts";
 import type { Init } from "../../../wire/messages/messages.ts";
 import type { UnaryMethod } from "../../../wire/method.ts";
-import { clusterService } from "../../../wire/services.ts";
 import type {
   MqttClient,
   MqttClientDetail,
@@ -20,7 +17,7 @@ import type {
   MqttSharedGroupDetail,
   MqttSummary,
 } from "../model/descriptions.ts";
-import { type ChangedMappings, type MappingTable, setsLevels } from "../model/mapping.ts";
+import type { ChangedMappings, MappingTable } from "../model/mapping.ts";
 import { mqttService } from "../model/mqtt-rpcs.ts";
 import { nameProblem } from "../model/names.ts";
 import {
@@ -72,19 +69,19 @@ export class MqttAdmin {
 
   /** Returns the totals of the cluster. Those of large fleets can be a few seconds old. */
   async summary(callLimits: CallLimits = {}): Promise<MqttSummary> {
-    return withoutMarks(await this.#read(mqttService.GetMqttSummary, {}, callLimits));
+    return withoutMarks(await this.#calls.call(mqttService.GetMqttSummary, {}, callLimits));
   }
 
   /** Returns a page of the sessions, online and offline. */
   async clients(options: MqttClientsOptions = {}): Promise<MqttPage<MqttClient>> {
     const request = listRequest("clients", options, ["contains", "order", "user", "state", "nodeId"]);
-    const { clients, nextPageToken, ...rest } = await this.#read(mqttService.ListMqttClients, request, options);
+    const { clients, nextPageToken, ...rest } = await this.#calls.call(mqttService.ListMqttClients, request, options);
     return { items: clients.map(withoutMarks), next: nextPageToken || undefined, ...rest };
   }
 
   /** Returns a session with its subscriptions and will. @throws QuireError SESSION_NOT_FOUND */
   async client(clientId: string, callLimits: CallLimits = {}): Promise<MqttClientDetail> {
-    const { client, filters, will, ...rest } = await this.#read(
+    const { client, filters, will, ...rest } = await this.#calls.call(
       mqttService.GetMqttClient,
       { clientId: checkText("clientId", clientId) },
       callLimits,
@@ -120,13 +117,17 @@ export class MqttAdmin {
   /** Returns a page of the groups of shared subscriptions. */
   async sharedGroups(options: MqttGroupsOptions = {}): Promise<MqttPage<MqttSharedGroup>> {
     const request = listRequest("sharedGroups", options, ["contains", "order"]);
-    const { groups, nextPageToken, ...rest } = await this.#read(mqttService.ListMqttSharedGroups, request, options);
+    const { groups, nextPageToken, ...rest } = await this.#calls.call(
+      mqttService.ListMqttSharedGroups,
+      request,
+      options,
+    );
     return { items: groups, next: nextPageToken || undefined, ...rest };
   }
 
   /** Returns the group of `$share/GROUP/FILTER` with its members. @throws QuireError GROUP_NOT_FOUND */
   async sharedGroup(filter: string, callLimits: CallLimits = {}): Promise<MqttSharedGroupDetail> {
-    const { group, clients } = await this.#read(
+    const { group, clients } = await this.#calls.call(
       mqttService.GetMqttSharedGroup,
       { filter: checkText("filter", filter) },
       callLimits,
@@ -141,7 +142,7 @@ export class MqttAdmin {
    */
   async retained(options: MqttRetainedOptions = {}): Promise<MqttRetainedPage> {
     const request = listRequest("retained", options, ["filter", "payloadBytesMax"]);
-    const { messages, nextPageToken } = await this.#read(mqttService.ListMqttRetained, request, options);
+    const { messages, nextPageToken } = await this.#calls.call(mqttService.ListMqttRetained, request, options);
     return { items: messages.map(withoutMarks), next: nextPageToken || undefined };
   }
 
@@ -179,7 +180,7 @@ export class MqttAdmin {
    * `mqtt`.
    */
   async mappings(callLimits: CallLimits = {}): Promise<MappingTable> {
-    return tableFrom(await this.#read(mqttService.ListMqttMappings, {}, callLimits));
+    return tableFrom(await this.#calls.call(mqttService.ListMqttMappings, {}, callLimits));
   }
 
   /** Returns the partition that gets the new messages of a name. */
@@ -223,11 +224,6 @@ export class MqttAdmin {
         max: limits.partitionsPerTopic,
       }),
     };
-    // A broker of release 0.3.0 would ignore the levels.
-    if (request.mappings.some(setsLevels)) {
-      const { metadata } = await this.#read(clusterService.GetMetadata, { pageSize: 1 }, callLimits);
-      requireFeature(metadata?.featureLevel ?? 0, features.mappingLevels);
-    }
     const answer = await this.#change(mqttService.SetMqttMappings, request, callLimits);
     return { ...tableFrom(answer), isMovingRetained: answer.isMovingRetained };
   }
@@ -236,21 +232,14 @@ export class MqttAdmin {
   async importUsers(request: Init<ImportMqttUsersRequest>): Promise<ImportMqttUsersResponse> {
     if (!this.#options.maySendSecrets && request.users?.some(({ passwordHash }) => passwordHash))
       throw plaintextError("the hashes of passwords");
-    return await this.#calls
-      .callUpgraded(mqttService.ImportMqttUsers, request, {
-        timeoutMs: this.#options.adminTimeoutMs,
-      })
-      .catch((error: unknown) => {
-        if (!(error instanceof QuireError) || error.reason !== "UNSUPPORTED") throw error;
-        const message =
-          "the brokers run a release without imports from Mosquitto; upgrade all, then run: quire cluster upgrade";
-        throw new QuireError("UNSUPPORTED", message, { cause: error });
-      });
+    return await this.#calls.call(mqttService.ImportMqttUsers, request, {
+      timeoutMs: this.#options.adminTimeoutMs,
+    });
   }
 
   /** Whether an import has made the cluster drop denied messages. @internal */
   async dropsDenied(): Promise<boolean> {
-    return (await this.#read(mqttService.ListMqttMappings, {}, {})).dropsDenied;
+    return (await this.#calls.call(mqttService.ListMqttMappings, {}, {})).dropsDenied;
   }
 
   /** Makes the cluster drop denied messages, as every import does. @internal */
@@ -273,14 +262,6 @@ export class MqttAdmin {
     }
   }
 
-  #read<Request, Response>(
-    method: UnaryMethod<Request, Response>,
-    request: Init<Request>,
-    callLimits: CallLimits,
-  ): Promise<Response> {
-    return this.#calls.callUpgraded(method, request, callLimits).catch(explainUnsupported);
-  }
-
   /** The request must be idempotent. */
   #change<Request, Response>(
     method: UnaryMethod<Request, Response>,
@@ -289,13 +270,6 @@ export class MqttAdmin {
     onRepeated = () => {},
   ): Promise<Response> {
     const { timeoutMs = this.#options.adminTimeoutMs, signal } = given;
-    return this.#calls
-      .callUpgraded(method, request, { timeoutMs, ...(signal && { signal }) }, onRepeated)
-      .catch(explainUnsupported);
+    return this.#calls.call(method, request, { timeoutMs, ...(signal && { signal }) }, onRepeated);
   }
-}
-
-function explainUnsupported(error: unknown): never {
-  if (!(error instanceof QuireError) || error.reason !== "UNSUPPORTED") throw error;
-  throw new QuireError("UNSUPPORTED", "the brokers run a release without MQTT; upgrade them", { cause: error });
 }

@@ -2,7 +2,6 @@
 
 import { InvariantError } from "../../../base/assert.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { features } from "../../../base/feature-level.ts";
 import type { Quire } from "../../../client/index.ts";
 import { choice, record, type ValueOf } from "../../../tools/cluster-file/format/shapes.ts";
 import { may, type Section } from "../../../tools/cluster-file/sections/section.ts";
@@ -29,7 +28,6 @@ const mqttDefaults: Section<ValueOf<typeof shape>> = {
   key: "mqttDefaults",
   description: "The choices that quire mqtt import makes for the cluster. They are never pruned.",
   shape,
-  featureLevel: features.mqttImport.level,
   toSeeAll: [may("describe", "cluster")],
   isRare: true,
   label: () => "dropping of denied MQTT messages",

@@ -1,8 +1,6 @@
 import { QuireError } from "../../../base/errors.ts";
-import { features } from "../../../base/feature-level.ts";
 import { limits } from "../../../base/limits.ts";
 import { checkTopicName } from "../../../base/names.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import type { Quire } from "../../../client/index.ts";
 import { inlineYaml } from "../../../tools/cluster-file/format/inline-yaml.ts";
 import { count, list, record, text, type ValueOf } from "../../../tools/cluster-file/format/shapes.ts";
@@ -42,7 +40,6 @@ export const mqttMappings: Section<Entry> = {
   key: "mqttMappings",
   description: "The Quire topics that hold MQTT topics. The first match wins.",
   shape,
-  featureLevel: features.mqtt.level,
   toSeeAll: [may("describe", "cluster")],
   refersTo: [topics],
   isOrdered: true,
@@ -65,8 +62,7 @@ export const mqttMappings: Section<Entry> = {
     );
     return before === after ? differences : [...differences, { setting: "position", before, after }];
   },
-  set({ wanted: { topic, partitions = 1, levels = [] }, found }, planning) {
-    if (levels.length > 0) requireFeature(planning.featureLevel, features.mappingLevels);
+  set({ wanted: { topic, partitions = 1 }, found }, planning) {
     const label = topicLabel(topic);
     const available =
       planning.wanted(topics).get(label)?.partitions ?? planning.found(topics).get(label)?.partitions ?? 1;

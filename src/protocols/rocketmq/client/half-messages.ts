@@ -54,10 +54,7 @@ export interface HalfMessagePage {
   readonly nextPageToken: string | undefined;
 }
 
-/**
- * Lists and decides the half messages of RocketMQ producers, from feature level 9 on. `Quire.halfMessages` returns this
- * object.
- */
+/** Lists and decides the half messages of RocketMQ producers. `Quire.halfMessages` returns this object. */
 export class HalfMessages {
   readonly #calls: Calls;
   readonly #adminTimeoutMs: number;
@@ -70,11 +67,7 @@ export class HalfMessages {
 
   /** Counts the half messages of the topics that the user may see. The numbers are about a second old. */
   async count(limits: CallLimits = {}): Promise<HalfMessageCounts> {
-    const { topics, unreportedBrokers } = await this.#calls.callUpgraded(
-      transactionService.CountHalfMessages,
-      {},
-      limits,
-    );
+    const { topics, unreportedBrokers } = await this.#calls.call(transactionService.CountHalfMessages, {}, limits);
     return { topics, unreportedBrokers };
   }
 
@@ -86,7 +79,7 @@ export class HalfMessages {
   async list(topic: string, options: ListHalfMessagesOptions = {}): Promise<HalfMessagePage> {
     checkNames("list", options, ["state", "pageSize", "pageToken", "timeoutMs", "signal"]);
     const { state, pageSize, pageToken, ...limits } = options;
-    const { messages, nextPageToken } = await this.#calls.callUpgraded(
+    const { messages, nextPageToken } = await this.#calls.call(
       transactionService.ListHalfMessages,
       { topic, state, pageSize, pageToken },
       limits,
@@ -113,7 +106,7 @@ export class HalfMessages {
   }
 
   async #decide(request: Record<"topic" | "transactionId" | "outcome", string>, limits: CallLimits): Promise<void> {
-    await this.#calls.callUpgraded(transactionService.DecideHalfMessage, request, {
+    await this.#calls.call(transactionService.DecideHalfMessage, request, {
       timeoutMs: this.#adminTimeoutMs,
       ...limits,
     });

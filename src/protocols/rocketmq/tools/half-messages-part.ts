@@ -1,5 +1,3 @@
-/** Saves and restores half messages. The engine's capture of a partition's end also makes its leader keep them. */
-import { features } from "../../../base/feature-level.ts";
 import { namedThings } from "../../../base/text/named-things.ts";
 import type { BackupPart, CapturedPart, PartRun, RestoreTarget } from "../../../tools/backup/backup-part.ts";
 import { type CapturedTopic, placesOf } from "../../../tools/backup/capture.ts";
@@ -17,7 +15,7 @@ export const halfMessagesPart: BackupPart = {
   phase: "after-offsets",
   capture: saveHalfMessages,
   async plan(target) {
-    const { point, topics, choices, checkFile, checkLevel } = target;
+    const { point, topics, choices, checkFile } = target;
     if (!choices.groups) {
       const chosen = new Set(topics.map(({ source }) => source.name));
       const names = point.topics.flatMap((topic) =>
@@ -27,7 +25,6 @@ export const halfMessagesPart: BackupPart = {
     }
     const files = topics.flatMap(({ source }) => halfFilesOf(source));
     if (files.length === 0) return { leftOut: [] };
-    await checkLevel(features.rocketmq, "the backup has half messages, which need");
     for (const file of files) checkFile(halfKey(file), file);
     const restore = new HalfRestore(target);
     return {

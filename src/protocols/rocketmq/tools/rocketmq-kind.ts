@@ -1,4 +1,3 @@
-import { features, supports } from "../../../base/feature-level.ts";
 import { namedThings } from "../../../base/text/named-things.ts";
 import type { Quire } from "../../../client/index.ts";
 import type { StateKind } from "../../../tools/state-kinds/state-kind.ts";
@@ -14,7 +13,6 @@ export const rocketmqKind: StateKind = {
 };
 
 async function halfMessagesIn(quire: Quire, hasTopic: (name: string) => boolean): Promise<string[]> {
-  if (!supports(await quire.backupCalls(), features.rocketmq)) return [];
   const topics = (await quire.halfMessages().count()).topics.map(({ topic }) => topic);
   return namedThings(topics.filter(hasTopic), "topic", "the half messages of");
 }

@@ -3,7 +3,7 @@ import type { Quire, TopicDescription } from "../../../client/index.ts";
 
 /**
  * Refuses to raise W or R above the connected replicas of a partition. The partition would lose its leader, and without
- * a leader neither a lower quorum nor a move takes effect. Brokers accept such a change, because release 0.1.0 did.
+ * a leader neither a lower quorum nor a move takes effect. The brokers themselves accept such a change.
  *
  * @throws QuireError NOT_ENOUGH_BROKERS
  */

@@ -10,12 +10,8 @@ import {
   storedName,
 } from "../../../api/security/access-fields.ts";
 import { type AccessRule, allows, OPERATIONS, principalsOf, RESOURCES } from "../../../base/access/access.ts";
-import { checkUserNameAtLevel } from "../../../base/access/access-names.ts";
 import { holderOf } from "../../../base/access/principals.ts";
-import { checkRuleNamesAtLevel } from "../../../base/access/rule-names.ts";
-import { features } from "../../../base/feature-level.ts";
 import { ifGiven } from "../../../base/if-given.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import { plaintextError } from "../../../client/options/security-options.ts";
 import { unicodeText } from "../../../server/config/read-file.ts";
 import { readSmallFile } from "../../../server/config/yaml-file.ts";
@@ -36,7 +32,7 @@ import {
 import { may, type Planning, refuseSetting, type Section } from "./section.ts";
 
 const needs = [may("alter", "cluster")];
-const common = { featureLevel: features.security.level, toSeeAll: [may("describe", "cluster")] };
+const common = { toSeeAll: [may("describe", "cluster")] };
 
 const roleList: Shape<readonly string[]> = {
   ...list("All roles of the user.", text("The name of a role.")),
@@ -79,11 +75,8 @@ export const users: Section<User, User & { readonly hasPassword: boolean }> = {
     ),
   set({ wanted, found }, planning) {
     const { name, roles } = wanted;
-    const { featureLevel } = planning;
-    checkUserNameAtLevel(name, featureLevel);
     const removed = Object.fromEntries(Object.keys(found?.notes ?? {}).map((key) => [key, ""]));
     const notes = wanted.notes && { ...removed, ...wanted.notes };
-    if (Object.keys(notes ?? {}).length > 0) requireFeature(featureLevel, features.userNotes);
     const lost = found?.roles?.filter((role) => roles?.includes(role) === false) ?? [];
     let password: string | undefined;
     return {
@@ -169,10 +162,7 @@ export const rules: Section<Rule> = {
   compare: () => [],
   // A denial is in force whenever the rule that it restricts is.
   rank: ({ deny }) => (deny ? 0 : 1),
-  set({ wanted }, { quire, featureLevel }) {
-    checkRuleNamesAtLevel([wholeRule(wanted)], featureLevel);
-    return { needs, run: () => quire.security.changeRules({ add: [wanted] }) };
-  },
+  set: ({ wanted }, { quire }) => ({ needs, run: () => quire.security.changeRules({ add: [wanted] }) }),
   remove: (rule, { quire }) => ({ needs, run: () => quire.security.changeRules({ remove: [rule] }) }),
 };
 
@@ -238,9 +228,8 @@ export const quotas: Section<ValueOf<typeof quotaShape>> = {
     ),
   uses: ({ user = "" }, planning) => storedUser(user, planning),
   compare: ({ wanted, found }) => differencesOf(quotaShape, { wanted, found: { ...NO_QUOTA, ...found } }),
-  set({ wanted, found }, { quire, featureLevel }) {
+  set({ wanted, found }, { quire }) {
     const quota = { ...found, ...wanted };
-    checkUserNameAtLevel(quota.user ?? "", featureLevel);
     const hasLimit = Object.values(quota).some((value) => typeof value === "number" && value > 0);
     if (!hasLimit) refuseSetting("quota", "has no limit above 0; set one, or remove the entry and use --prune");
     return { needs, run: () => quire.security.setQuota(quota) };

@@ -1,9 +1,7 @@
-import { features } from "../../../base/feature-level.ts";
 import { type Filter, normalFilter } from "../../../base/filters/filter.ts";
-import { checkQueueGroupName, checkQueueGroupNameAtLevel, checkTopicName } from "../../../base/names.ts";
+import { checkQueueGroupName, checkTopicName } from "../../../base/names.ts";
 import { asOptions, QUEUE_NUMBERS as bounds } from "../../../base/queues/queue-setting-rows.ts";
-import { checkQueueSettings, defaultQueueSettings, queueSettingsAtLevel } from "../../../base/queues/queue-settings.ts";
-import { requireFeature } from "../../../base/refusals.ts";
+import { checkQueueSettings, defaultQueueSettings } from "../../../base/queues/queue-settings.ts";
 import { isCompanionGroup } from "../../../base/topics/companion-topic.ts";
 import type { QueueOptions, QueueSummary, Quire } from "../../../client/index.ts";
 import { rethrowWithOptionName, settingsOf } from "../../../client/queue/work-options.ts";
@@ -57,7 +55,6 @@ export const queueGroups: Section<Entry, Found> = {
   key: "queueGroups",
   description: "Queue groups and their settings.",
   shape,
-  featureLevel: features.queues.level,
   toSeeAll: [...topics.toSeeAll, may("describe", "group", "*")],
   refersTo: [topics],
   label: ({ name, topic }) => `queue group ${name} of ${topic}`,
@@ -96,7 +93,7 @@ export const queueGroups: Section<Entry, Found> = {
     differences.filter(({ before, setting }) => before !== undefined && setting !== "shareGroup"),
   async set({ wanted, found }, planning) {
     const { name, topic, from = "earliest", deadLetterTopic } = wanted;
-    checkChange(wanted, found, planning.featureLevel);
+    checkChange(wanted, found);
     const queue = planning.quire.topic(topic).queue(name);
     const options = optionsOf(wanted);
     const needs = [
@@ -135,14 +132,11 @@ export const queueGroups: Section<Entry, Found> = {
 const optionsOf = ({ name: _name, topic: _topic, from: _from, shareGroup: _kind, ...options }: Entry): QueueOptions =>
   options.filter !== undefined && Object.keys(options.filter).length === 0 ? { ...options, filter: null } : options;
 
-function checkChange(wanted: Entry, found: Found | undefined, featureLevel: number): void {
+function checkChange(wanted: Entry, found: Found | undefined): void {
   const { name, topic, order = found?.order } = wanted;
   if (found !== undefined && order !== found.order)
     refuseSetting("order", `is ${found.order} in the cluster, and cannot change; use a new group`);
-  checkQueueGroupNameAtLevel(name, featureLevel);
   const change = settingsOf(optionsOf(wanted));
-  queueSettingsAtLevel(change, featureLevel);
-  if (normalFilter(change.filter) !== undefined) requireFeature(featureLevel, features.filters);
   try {
     checkQueueSettings(
       { ...defaultQueueSettings(topic, name), ...(found && settingsOf(optionsOf(found))), ...change },

@@ -1,10 +1,8 @@
-import { features } from "../../../base/feature-level.ts";
 import { ifGiven } from "../../../base/if-given.ts";
 import { queueLimits } from "../../../base/limits.ts";
 import { checkScheduleName, checkTopicName } from "../../../base/names.ts";
 import { checkRecurrence } from "../../../base/queues/recurrence.ts";
-import { MISSED_OCCURRENCES, SCHEDULE_OVERLAPS, SCHEDULE_RULES } from "../../../base/queues/schedule-rules.ts";
-import { requireFeature } from "../../../base/refusals.ts";
+import { MISSED_OCCURRENCES, SCHEDULE_OVERLAPS } from "../../../base/queues/schedule-rules.ts";
 import { systemClock } from "../../../base/system-ports.ts";
 import type { ScheduleDescription } from "../../../client/index.ts";
 import { writeRequest } from "../../../client/produce/send-options.ts";
@@ -40,7 +38,6 @@ export const schedules: Section<Entry> = {
   key: "schedules",
   description: "Repeating jobs.",
   shape,
-  featureLevel: features.queues.level,
   toSeeAll: [...topics.toSeeAll, may("read", "topic", "*")],
   refersTo: [topics],
   label: ({ name, topic }) => `schedule ${name} of ${topic}`,
@@ -58,12 +55,10 @@ export const schedules: Section<Entry> = {
   uses: ({ topic }) => [topicLabel(topic)],
   compare: ({ wanted, found }) =>
     differencesOf(shape, { wanted, found: { headers: [], timeZone: "", cron: "", tenant: "", ...found } }),
-  set({ wanted, found }, { quire, featureLevel }) {
+  set({ wanted, found }, { quire }) {
     const whole = merged(wanted, found);
     checkWhole(whole);
     const { name, topic, value, ...options } = whole;
-    const hasRules = (options.overlap ?? "allow") !== "allow" || (options.missed ?? "recent") !== "recent";
-    if (hasRules) requireFeature(featureLevel, features.jobFeatures, `${SCHEDULE_RULES} need`);
     return {
       needs: [may("write", "topic", topic)],
       run: () => quire.topic(topic, { serializer: unconverted }).schedule(name, value, options),

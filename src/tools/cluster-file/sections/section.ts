@@ -7,7 +7,6 @@ import type { Difference, Shape } from "../format/shapes.ts";
 export interface Cluster {
   readonly quire: Quire;
   readonly caller: Caller;
-  readonly featureLevel: number;
   /** All sections of this build. */
   readonly sections: readonly Section[];
   may(permission: Permission): boolean;
@@ -22,7 +21,6 @@ export async function clusterOf(quire: Quire, sections: readonly Section[]): Pro
     quire,
     caller,
     sections,
-    featureLevel: (await quire.backupCalls()).featureLevel,
     may: (permission) => caller.unrestricted || allows(caller.rules, permission),
     once<Result>(make: (quire: Quire) => Result): Result {
       if (!results.has(make)) results.set(make, make(quire));
@@ -69,7 +67,6 @@ export interface Section<Entry = unknown, Found extends Entry = Entry> {
   readonly key: string;
   readonly description: string;
   readonly shape: Shape<Entry>;
-  readonly featureLevel: number;
   /** The permissions without which the list may be incomplete. */
   readonly toSeeAll: readonly Permission[];
   /** The sections of the objects that `uses` and `keeps` name. */

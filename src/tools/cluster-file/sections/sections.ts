@@ -11,7 +11,6 @@ export const sectionsOf = (kinds: readonly StateKind[]): Section[] =>
 
 /** The lists that need a permission on the cluster are all or nothing. */
 export const isListable = (section: Section, cluster: Cluster): boolean =>
-  cluster.featureLevel >= section.featureLevel &&
   section.toSeeAll.every((permission) => permission.resource !== "cluster" || cluster.may(permission));
 
 /** Says which of the permissions the caller lacks. Undefined if it has all. */
@@ -24,9 +23,7 @@ export function lackOf(permissions: readonly Permission[], cluster: Cluster): st
 
 /** Says which sections the caller sees only in part. Undefined if there are none. */
 export function partialView(sections: readonly Section[], cluster: Cluster): string | undefined {
-  const partial = sections.filter(
-    ({ toSeeAll, featureLevel }) => cluster.featureLevel >= featureLevel && !toSeeAll.every(cluster.may),
-  );
+  const partial = sections.filter(({ toSeeAll }) => !toSeeAll.every(cluster.may));
   const permissions = partial.flatMap(({ toSeeAll }) => toSeeAll);
   const lack = lackOf(permissions, cluster);
   return lack && `${lack}, and therefore may not see all of ${partial.map(({ key }) => key).join(", ")}`;

@@ -1,7 +1,5 @@
-import { features } from "../../../base/feature-level.ts";
 import { checkQueueGroupName } from "../../../base/names.ts";
 import { SHARE_CONFIGS } from "../../../base/queues/share-configs.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import { shown } from "../../../base/shown.ts";
 import { differencesOf, record, table, text, type ValueOf } from "../format/shapes.ts";
 import { type Action, type Cluster, may, refuseSetting, type Section } from "./section.ts";
@@ -22,7 +20,6 @@ export const shareGroups: Section<Entry> = {
   key: "shareGroups",
   description: "The configurations of Kafka share groups.",
   shape,
-  featureLevel: features.shareGroups.level,
   toSeeAll: [may("describe", "group", "*")],
   label: ({ name }) => `share group ${name}`,
   check(entry) {
@@ -47,7 +44,6 @@ function write(
   cluster: Cluster,
   { replace }: { readonly replace: boolean },
 ): Action {
-  if (replace) requireFeature(cluster, features.exactCopies, "changes of share configurations need");
   const configs = Object.entries(given).map(([name, value]) => ({ name, value }));
   return {
     needs: [may("alter", "group", group)],

@@ -1,5 +1,4 @@
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { ifGiven } from "../../../base/if-given.ts";
 import { limits } from "../../../base/limits.ts";
 import { checkTopicName } from "../../../base/names.ts";
@@ -75,7 +74,6 @@ export const topics: Section<Entry, Found> = {
   key: "topics",
   description: "Topics and their settings.",
   shape,
-  featureLevel: 1,
   toSeeAll: [may("describe", "topic", "*")],
   label: ({ name }) => topicLabel(name),
   check: ({ name }) => checkTopicName(name),
@@ -91,11 +89,6 @@ export const topics: Section<Entry, Found> = {
     const { name, kafkaConfigs = {} } = comparison.wanted;
     const action = setTopic(comparison, cluster);
     if (Object.keys(kafkaConfigs).length === 0) return action;
-    if (!supports(cluster, features.kafkaConfigs))
-      refuseSetting(
-        "kafkaConfigs",
-        `need feature level ${features.kafkaConfigs.level}; remove them, or upgrade the cluster`,
-      );
     kafkaConfigsAfter(comparison.found?.kafkaConfigs, kafkaConfigs);
     const run = async (): Promise<void> => {
       await action.run();
@@ -109,22 +102,18 @@ export const topics: Section<Entry, Found> = {
 /**
  * Lists the topics with the calls of backups. The calls of backups ask the controller, which knows the latest changes.
  */
-async function listTopics({ quire, featureLevel }: Cluster): Promise<Found[]> {
+async function listTopics({ quire }: Cluster): Promise<Found[]> {
   const calls = await quire.backupCalls();
   const all = new Map((await calls.topics()).map((topic) => [topic.name, foundOf(topic)]));
-  await forEachLimited(
-    !supports(featureLevel, features.kafkaConfigs) ? [] : [...all],
-    CALLS_AT_ONCE,
-    async ([name, topic]) => {
-      try {
-        const kafkaConfigs = await calls.kafkaConfigs(name);
-        if (Object.keys(kafkaConfigs).length > 0) all.set(name, { ...topic, kafkaConfigs });
-      } catch (thrown) {
-        if (!(thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND")) throw thrown;
-        all.delete(name);
-      }
-    },
-  );
+  await forEachLimited([...all], CALLS_AT_ONCE, async ([name, topic]) => {
+    try {
+      const kafkaConfigs = await calls.kafkaConfigs(name);
+      if (Object.keys(kafkaConfigs).length > 0) all.set(name, { ...topic, kafkaConfigs });
+    } catch (thrown) {
+      if (!(thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND")) throw thrown;
+      all.delete(name);
+    }
+  });
   return [...all.values()];
 }
 
@@ -141,7 +130,7 @@ function setTopic({ wanted, found, differences }: Comparison<Entry, Found>, clus
     );
   }
   const topic = cluster.quire.topic(wanted.name);
-  // Older feature levels refuse `recordBytesMax`, even its default of 0.
+  // A topic that has the setting `recordBytesMax`, even as 0, counts as one that may hold large records.
   const { recordBytesMax, ...others } = wanted;
   const options = optionsOf(recordBytesMax === 0 ? others : wanted);
   return {
@@ -198,8 +187,6 @@ function update(before: TopicDescription, change: UpdateTopicOptions, cluster: C
   const { name, partitions, replicas, writeQuorum, readQuorum, settings } = { ...before, ...change };
   if (partitions < before.partitions)
     refuseSetting("partitions", `is ${partitions}, but partitions cannot be removed; write ${before.partitions}`);
-  if (change.keepOrder && !supports(cluster, features.growth))
-    refuseSetting("keepOrder", `needs feature level ${features.growth.level}; remove it, or upgrade the cluster`);
   if (change.keepOrder && partitions % before.partitions !== 0) {
     const next = Math.ceil(partitions / before.partitions) * before.partitions;
     refuseSetting(

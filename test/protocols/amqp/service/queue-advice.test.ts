@@ -34,7 +34,7 @@ test("the plan of a move names the queue for a person, and the partition for a s
 
 test("a queue is found by its name also with brokers that have no display names", async () => {
   const queues = ["a", "b"].map((name) => ({ topic: name, group: "amqp", amqpQueue: { vhost: "/", name } }));
-  const metadata = { calls: { callUpgraded: async () => ({ queues, nextPageToken: "" }) } };
+  const metadata = { calls: { call: async () => ({ queues, nextPageToken: "" }) } };
   const found = await listQueues(metadata as unknown as Parameters<typeof listQueues>[0], { displayName: "b" });
   assert.deepEqual(
     found.map(({ topic }) => topic),

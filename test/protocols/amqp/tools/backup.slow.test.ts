@@ -49,9 +49,7 @@ async function setUp(t: TestContext, given?: Awaited<ReturnType<typeof start>>) 
       { signal },
     );
   };
-  const formatOf = async (id: string): Promise<unknown> =>
-    JSON.parse(String(await store.get(`backups/${id}.jsonl`)).split("\n")[0] ?? "").format;
-  return { source, backUp, restore, formatOf };
+  return { source, backUp, restore };
 }
 
 const waitingIn = async (quire: Quire, topic: string): Promise<number> =>
@@ -70,8 +68,8 @@ const setTtl = (quire: Quire, ttlMs: number): Promise<void> =>
   quire.amqp().declare("policy", { name: "p", pattern: "q", definition: { "message-ttl": ttlMs } });
 
 test("a restore brings back the objects and the unfinished messages, and expired ones reach their dead-letter queue", async (t) => {
-  const { source, backUp, restore, formatOf } = await setUp(t);
-  assert.equal(await formatOf((await backUp()).id), 1);
+  const { source, backUp, restore } = await setUp(t);
+  await backUp();
   await source.quire.amqp().importDefinitions(SHOP);
   const ofClients = [{ name: "amq.gen-a" }, { name: "auto", auto_delete: true }].map((queue) => ({
     ...queue,
@@ -97,7 +95,7 @@ test("a restore brings back the objects and the unfinished messages, and expired
   await source.quire.topic(ORDERS).send("finished");
   await source.quire.amqp().purge({ vhost: "shop", name: "orders" });
   await source.quire.topic(ORDERS).send("unfinished");
-  assert.equal(await formatOf((await backUp()).id), 6);
+  await backUp();
 
   const { quire, clock } = await start(t, NOW_MS + 3_600_000);
   for (const _ of ["once", "again"]) await restore(quire);
@@ -107,35 +105,6 @@ test("a restore brings back the objects and the unfinished messages, and expired
   await quire.amqp().delete("exchange", { vhost: "shop", name: "events" });
   await restore(quire);
   assert.equal((await quire.amqp().list("exchange", { contains: "events" })).length, 0);
-});
-
-test("a backup has a format that release 0.3.0 refuses only while it has state of feature level 10", async (t) => {
-  const { source, backUp, formatOf } = await setUp(t);
-  const [amqp, topic] = [source.quire.amqp(), source.quire.topic("jobs")];
-  const format = async (): Promise<unknown> => {
-    await source.clock.advance(1_000);
-    return await formatOf((await backUp()).id);
-  };
-  await amqp.declare("vhost", { name: "typed" });
-  assert.equal(await format(), 3);
-  await amqp.declare("vhost", { name: "typed", defaultQueueType: "quorum" });
-  assert.equal(await format(), 6);
-  await amqp.delete("vhost", { name: "typed" });
-  await amqp.importDefinitions({
-    queues: [{ vhost: "/", name: "passing", durable: true, auto_delete: true, arguments: {} }],
-  });
-  assert.equal(await format(), 6);
-  await amqp.delete("queue", { name: "passing" });
-  await amqp.declare("queue", { name: "spared" });
-  await amqp.declare("policy", { name: "short", pattern: "spared", definition: { "message-ttl": 1 } });
-  assert.equal(await format(), 6);
-  await amqp.delete("policy", { name: "short" });
-  await amqp.delete("queue", { name: "spared" });
-  assert.equal(await format(), 1);
-  await topic.create({ partitions: 1 });
-  await topic.send(1);
-  await topic.work("run", (_, job) => job.retryAfter(3_600_000));
-  assert.equal(await format(), 6);
 });
 
 test("the refusals of a restore name the queue that owns a topic", async (t) => {
@@ -290,15 +259,15 @@ test("a policy from below feature level 10 keeps its quorum queue, although it h
   assert.deepEqual(plan.policies[0]?.definition, { "dead-letter-exchange": "amq.fanout", unknown: 1 });
 });
 
-test("a restore keeps a consistent-hash exchange and its weights, in a format that release 0.3.0 refuses", async (t) => {
-  const { source, backUp, restore, formatOf } = await setUp(t);
+test("a restore keeps a consistent-hash exchange and its weights", async (t) => {
+  const { source, backUp, restore } = await setUp(t);
   const [vhost, names] = ["/", ["a", "b"]];
   await source.quire.amqp().importDefinitions({
     exchanges: [{ vhost, name: "h", type: "x-consistent-hash" }],
     queues: names.map((name) => ({ vhost, name })),
     bindings: names.map((destination) => ({ vhost, source: "h", destination, routing_key: "1" })),
   });
-  assert.equal(await formatOf((await backUp()).id), 6);
+  await backUp();
   const { quire } = await start(t, NOW_MS + 1_000);
   await restore(quire);
   assert.deepEqual(await objectsOf(quire), await objectsOf(source.quire));

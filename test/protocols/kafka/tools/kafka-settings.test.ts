@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MIB } from "../../../../src/base/limits.ts";
 import { settingsOfKafkaTopic } from "../../../../src/protocols/kafka/tools/mirror/kafka-settings.ts";
-import { changedSettings, settingsAtLevel } from "../../../../src/tools/mirror/target-topic.ts";
+import { changedSettings } from "../../../../src/tools/mirror/target-topic.ts";
 
 const settingsOf = (configs: Record<string, string>) => settingsOfKafkaTopic(new Map(Object.entries(configs)));
 
@@ -41,13 +41,5 @@ test("a copy follows the type of timestamps in both directions", () => {
   assert.deepEqual(
     [changedSettings(append, create), changedSettings(create, append)],
     [{ timestampType: "append" }, { timestampType: "create" }],
-  );
-});
-
-test("a target at the level of release 0.2.0 gets only the settings that it knows", () => {
-  const settings = settingsOf({ "message.timestamp.type": "LogAppendTime", "max.message.bytes": "50000000" });
-  assert.deepEqual(
-    [8, 9].map((featureLevel) => settingsAtLevel(settings, { featureLevel })),
-    [settingsOf({}), settings],
   );
 });

@@ -146,12 +146,11 @@ before(() =>
   }),
 );
 
-test("only a cluster that uses MQTT writes the new format", async () => {
+test("only the backup of a cluster that uses MQTT has its part", async () => {
   const textOf = async ({ id }: Manifest): Promise<string> =>
     String(await destination.store.get(`backups/${id}.jsonl`));
-  assert.match(await textOf(saved.unused), /^{"format":1,/);
   assert.doesNotMatch(await textOf(saved.unused), /mqtt/);
-  assert.match(await textOf(saved.first), /^{"format":4,/);
+  assert.match(await textOf(saved.first), /"mqtt":/);
 });
 
 test("clients continue their exchanges after a restore that was interrupted, and a repetition changes nothing", () =>
@@ -360,10 +359,7 @@ test("a session in a backup of release 0.3.0 gets the retained messages that wer
     const after = await backUp(mqtt, own);
     // That release has saved each scan as it was, whatever the mappings had become.
     const { hasCurrentScans: _, ...state } = mqttIn(after) ?? assert.fail();
-    await own.commit(
-      { ...after, mqtt: { ...state, coordinators: mqttIn(before)?.coordinators ?? [] } },
-      { needsLevel10: false },
-    );
+    await own.commit({ ...after, mqtt: { ...state, coordinators: mqttIn(before)?.coordinators ?? [] } });
   });
   await MqttScenario.run(async (mqtt) => {
     assert.match(await restore(mqtt.client.quire, Number.POSITIVE_INFINITY, {}, own), /may get them more than once/);

@@ -113,13 +113,6 @@ test("without users and rules, suspended routes keep their authors, and the plan
   assert.deepEqual(await routesOf(target.admin.quire), suspended);
 });
 
-test("below feature level 10, the plan names the suspensions that a restore lifts", async (t) => {
-  await using target = await startStage([]);
-  t.mock.getter(Object.getPrototypeOf(await target.admin.quire.backupCalls()), "featureLevel", () => 9);
-  const { leftOut } = await plan(target.admin.quire, true);
-  assert.match(leftOut, /the authors of 7 routes .* below feature level 10.*\nthe authors of 6 suspended routes/);
-});
-
 test("a dead-letter topic that needed no rule needs none after a restore", async () => {
   await using target = await startStage([]);
   const calls = await target.admin.quire.backupCalls();

@@ -8,7 +8,6 @@ import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 import { parse } from "yaml";
 import yargs from "yargs";
-import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import { devCommand } from "../../../../src/cli/commands/dev.ts";
 import { initCommand } from "../../../../src/cli/commands/init.ts";
 import { planCluster } from "../../../../src/cli/init/cluster-plan.ts";
@@ -140,11 +139,7 @@ test("quire cluster status shows it, and asks for its feature level but not for 
     { nodeId: 3 },
   ];
   assert.deepEqual(servedProtocols(brokers), ["pigeon"]);
-  assert.deepEqual(listenerAdvice({ brokers, featureLevel: NEWEST_FEATURE_LEVEL }), []);
-  assert.match(
-    listenerAdvice({ brokers, featureLevel: NEWEST_FEATURE_LEVEL - 1 }).join(),
-    /^Pigeon's clients need feature level \d+/,
-  );
+  assert.deepEqual(listenerAdvice(brokers), []);
 });
 
 test("the cluster in memory refuses its address", () => {

@@ -1,5 +1,4 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.ts";
-import { features } from "../../../../base/feature-level.ts";
 import { printable } from "../../../../base/text/fit-text.ts";
 import { plural } from "../../../../base/text/format.ts";
 import { namedThings } from "../../../../base/text/named-things.ts";
@@ -15,16 +14,7 @@ import { keyOfName } from "../../model/descriptions.ts";
 import { captureAmqp } from "./capture-amqp.ts";
 import { type AmqpPlan, amqpBetween, type PlannedQueue, planAmqp, restoreAmqp } from "./restore-amqp.ts";
 import { restoredTtls } from "./restored-ttls.ts";
-import {
-  type AmqpBackup,
-  type AmqpQueueBackup,
-  hasFormerTtls,
-  hasHashExchanges,
-  isOfClient,
-  objectsIn,
-  queuesIn,
-  savedRoutes,
-} from "./saved-amqp.ts";
+import { type AmqpBackup, type AmqpQueueBackup, objectsIn, queuesIn, savedRoutes } from "./saved-amqp.ts";
 
 const CALLS_AT_ONCE = 16;
 
@@ -68,7 +58,7 @@ function queuesAt({ manifests }: RestorePoint, topic: TopicPoint): AmqpQueueBack
  * with the original.
  */
 async function planChosen(target: RestoreTarget, saved: AmqpBackup): Promise<AmqpPlan | undefined> {
-  const { quire, point, topics, choices, checkLevel } = target;
+  const { quire, point, topics, choices } = target;
   const isWhole = choices.topics.length === 0;
   const isDone = ({ milestones }: PlannedTopic): boolean => milestones.includes(Milestone.groups);
   if (!choices.groups || (topics.length > 0 && topics.every(isDone))) return undefined;
@@ -82,19 +72,7 @@ async function planChosen(target: RestoreTarget, saved: AmqpBackup): Promise<Amq
     queues[at] = { ...queue, topic: source.name, ttls: await restoredTtls(target, saved, source, queue) };
   });
   if (!isWhole && queues.length === 0) return undefined;
-  await checkLevel(features.amqp, "the backup has AMQP objects, which need");
-  if (saved.defaultQueueTypes !== undefined)
-    await checkLevel(features.amqpRules, "the backup has default queue types, which need");
-  if (queues.some(isOfClient))
-    await checkLevel(features.amqpDurability, "the backup has auto-delete or server-named queues, which need");
-  if (queues.some(hasFormerTtls))
-    await checkLevel(features.amqpRules, "the backup has queues whose TTL has changed, which need");
-  const plan = await planAmqp(quire, saved, queues, isWhole && !topics.some(isDone));
-  if ((plan.details ?? []).length > 0)
-    await checkLevel(features.amqpLimits, "the backup has limits or descriptions of virtual hosts, which need");
-  if (hasHashExchanges(plan))
-    await checkLevel(features.hashExchanges, "the backup has consistent-hash exchanges, which need");
-  return plan;
+  return await planAmqp(quire, saved, queues, isWhole && !topics.some(isDone));
 }
 
 /** Names the queues whose topics are restored without them. */

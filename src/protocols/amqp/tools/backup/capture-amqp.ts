@@ -5,28 +5,19 @@
 
 import { authorshipIn } from "../../../../base/access/authors.ts";
 import { groupBy } from "../../../../base/algorithms/group-by.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import type { CapturedPart, PartRun } from "../../../../tools/backup/backup-part.ts";
 import type { CapturedTopic } from "../../../../tools/backup/capture.ts";
 import type { TopicBackup } from "../../../../tools/backup/manifest.ts";
 import { keyOfName } from "../../model/descriptions.ts";
 import { pack } from "../../model/packed.ts";
 import { detailsIn, hasDetails } from "../../model/vhost-details.ts";
-import {
-  type AmqpBackup,
-  type AmqpQueueBackup,
-  hasFormerTtls,
-  hasHashExchanges,
-  isOfClient,
-  savedRoutes,
-} from "./saved-amqp.ts";
+import type { AmqpBackup, AmqpQueueBackup } from "./saved-amqp.ts";
 
 /** A backup of chosen topics has only the virtual hosts of their queues. */
 export async function captureAmqp(
-  { quire, calls, isWhole }: PartRun,
+  { quire, isWhole }: PartRun,
   topics: readonly CapturedTopic[],
 ): Promise<CapturedPart | undefined> {
-  if (!supports(calls, features.amqp)) return undefined;
   const lists = await quire.amqp().storedObjects({ withAuthors: true });
   const bindings = groupBy(lists.binding, ({ vhost, destination: name, destinationType }) =>
     destinationType === "queue" ? keyOfName({ vhost, name }) : "",
@@ -90,15 +81,10 @@ export async function captureAmqp(
       objects.exchanges.length +
       objects.bindings.length ===
       0 && objects.vhosts.every((name) => name === "/");
-  const all = [...queues.values()].flat();
   const withQueues = (topic: TopicBackup): TopicBackup =>
     queues.has(topic.name) ? { ...topic, amqpQueues: queues.get(topic.name) } : topic;
   return {
     addTo: (manifest) => (isEmpty ? manifest : { ...manifest, topics: manifest.topics.map(withQueues), amqp: objects }),
-    needsLevel10:
-      defaultQueueTypes.length + details.length + savedRoutes(objects, all).length > 0 ||
-      hasHashExchanges(objects) ||
-      all.some((queue) => hasFormerTtls(queue) || isOfClient(queue)),
     warnings,
   };
 }

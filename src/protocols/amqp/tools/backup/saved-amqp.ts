@@ -3,9 +3,7 @@
 import type { WithAuthorship } from "../../../../base/access/authors.ts";
 import type { Manifest, TopicBackup } from "../../../../tools/backup/manifest.ts";
 import type { NamedRoute } from "../../../../tools/state-kinds/authored-routes.ts";
-import { isHashing } from "../../model/exchange-rules.ts";
-import { type Packed, unpack } from "../../model/packed.ts";
-import { belongsToClient } from "../../model/queue-rules.ts";
+import type { Packed } from "../../model/packed.ts";
 import type {
   AmqpQueueSpec,
   BindingSpec,
@@ -60,11 +58,3 @@ export const savedRoutes = (
     queue: queues,
     binding: [...bindings, ...queues.flatMap((queue) => queue.bindings)],
   });
-
-export const isOfClient = ({ name, autoDelete }: AmqpQueueBackup): boolean =>
-  belongsToClient({ name, autoDelete: autoDelete === true, exclusive: false });
-
-export const hasFormerTtls = ({ ttls = [] }: AmqpQueueBackup): boolean => ttls.length > 1;
-
-export const hasHashExchanges = ({ exchanges }: Pick<AmqpBackup, "exchanges">): boolean =>
-  exchanges.some((exchange) => isHashing(unpack(exchange)));

@@ -1,9 +1,7 @@
 /** The virtual hosts, policies, exchanges, queues and bindings of AMQP. */
 
 import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
-import { features } from "../../../../base/feature-level.ts";
 import { ifGiven } from "../../../../base/if-given.ts";
-import { requireFeature } from "../../../../base/refusals.ts";
 import { finish } from "../../../../base/scheduler/sliced.ts";
 import { inlineYaml } from "../../../../tools/cluster-file/format/inline-yaml.ts";
 import {
@@ -66,7 +64,6 @@ const withJson = <Spec extends { readonly arguments: FieldTable }>(spec: Spec) =
   arguments: jsonOfTable(spec.arguments),
 });
 const seeing = (...resources: readonly ("exchange" | "queue")[]) => ({
-  featureLevel: features.amqp.level,
   toSeeAll: (["vhost", ...resources] as const).map((resource) => may("describe", resource, "*")),
 });
 
@@ -130,10 +127,7 @@ export const virtualHosts: Section<ValueOf<typeof vhostShape>> = {
   // A virtual host may have more queues than its limit, so a new or lower limit follows them.
   interim: ({ maxQueues = -1, ...others }, found) =>
     maxQueues >= 0 && maxQueues < (found?.maxQueues ?? Number.POSITIVE_INFINITY) ? others : undefined,
-  set({ wanted, found }, { quire, featureLevel }) {
-    if ((wanted.defaultQueueType ?? "classic") !== "classic")
-      requireFeature(featureLevel, features.amqpRules, "defaultQueueType needs");
-    if (hasDetails(wanted)) requireFeature(featureLevel, features.amqpLimits);
+  set({ wanted, found }, { quire }) {
     const needs = [onVhost("create", wanted.name), ...(found === undefined ? [] : [onVhost("alter", wanted.name)])];
     const { maxConnections, maxQueues } = changedDetails(found ?? {}, wanted);
     if ((maxConnections ?? maxQueues) !== undefined) needs.push({ operation: "alter", resource: "cluster", name: "" });
@@ -230,7 +224,7 @@ export const exchanges: Section<Exchange> = {
   },
   list: async ({ once }) => (await once(amqpObjects)).exchange.map(withJson),
   uses: hostOf,
-  set(comparison, { quire, featureLevel }) {
+  set(comparison, { quire }) {
     refuseChange(comparison);
     return {
       needs: [onExchange("create", at(comparison.wanted))],

@@ -1,8 +1,6 @@
 /** The commands that show and set RabbitMQ's limits of users. */
 
 import { QuireError } from "../../../../base/errors.ts";
-import { features } from "../../../../base/feature-level.ts";
-import { requireFeature } from "../../../../base/refusals.ts";
 import { command } from "../../../../cli/command-line/command.ts";
 import { connectionOptions, withQuire } from "../../../../cli/options/connection.ts";
 import { jsonOption } from "../../../../cli/options/shared-options.ts";
@@ -46,9 +44,6 @@ const set = command({
       throw new QuireError("INVALID_FIELD", "nothing would change; give --max-connections or --max-channels");
     const notes = Object.entries(limitNotes(Object.fromEntries(given))).map(([key, text]) => [key, text ?? ""]);
     return withQuire(args, async (quire) => {
-      // A broker of release 0.3.0 would ignore the notes.
-      const { featureLevel } = await quire.backupCalls();
-      requireFeature(featureLevel, features.amqpLimits, "a limit of a user needs");
       show([await quire.security.updateUser(name, { notes: Object.fromEntries(notes) })], args.json);
     });
   },

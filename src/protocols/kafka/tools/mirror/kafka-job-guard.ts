@@ -1,4 +1,5 @@
 import { QuireError } from "../../../../base/errors.ts";
+import { checkLevel } from "../../../../client/connection/check-level.ts";
 import type { SourceTopic } from "../../../../tools/mirror/mirror-source.ts";
 import { ApiVersionsClient } from "../wire-client/generated/api-versions.ts";
 import { fetchGroupOffsets, listGroups } from "../wire-client/group-offsets.ts";
@@ -7,14 +8,15 @@ import type { PartitionOffsets } from "../wire-client/partition-offsets.ts";
 
 const SOFTWARE = { clientSoftwareName: "quire-mirror", clientSoftwareVersion: "1" };
 
-export async function isQuire(cluster: KafkaCluster): Promise<boolean> {
+/** Returns the feature level of a Quire cluster, and undefined for any other cluster. */
+export async function quireLevelOf(cluster: KafkaCluster): Promise<number | undefined> {
   try {
     const answer = await cluster.askAny((address) =>
       cluster.brokers.send(address, ApiVersionsClient, SOFTWARE, { minVersion: 3, maxVersion: 3 }),
     );
-    return answer.supportedFeatures.some(({ name }) => name === "quire.feature.level");
+    return answer.finalizedFeatures.find(({ name }) => name === "quire.feature.level")?.maxVersionLevel;
   } catch (thrown) {
-    if (thrown instanceof QuireError && thrown.retry === "never") return false;
+    if (thrown instanceof QuireError && thrown.retry === "never") return undefined;
     throw thrown;
   }
 }
@@ -46,9 +48,9 @@ export class KafkaJobGuard {
     return this.#isQuire === true;
   }
 
-  /** Gives the refused topics their `error`. */
+  /** Gives the refused topics their `error`. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
   async admit(topics: readonly SourceTopic[]): Promise<readonly SourceTopic[]> {
-    this.#isQuire ??= await isQuire(this.#cluster);
+    this.#isQuire ??= await this.#identify();
     if (!this.#isQuire) return topics;
     const unchecked = topics.filter(({ topicId, error }) => error === undefined && !this.#admittedIds.has(topicId));
     const busy =
@@ -61,6 +63,15 @@ export class KafkaJobGuard {
       checked.flatMap(({ topicId, error }) => (error === undefined || this.#admittedIds.has(topicId) ? topicId : [])),
     );
     return checked;
+  }
+
+  /** Returns whether the cluster is one of Quire. Refuses one whose brokers may hand out delayed jobs in silence. */
+  async #identify(): Promise<boolean> {
+    const level = await quireLevelOf(this.#cluster);
+    if (level === undefined) return false;
+    const refusal = checkLevel(level, this.#cluster.addresses.join(", "));
+    if (refusal !== undefined) throw refusal;
+    return true;
   }
 
   /**

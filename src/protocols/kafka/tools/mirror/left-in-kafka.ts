@@ -10,7 +10,7 @@ import type { KafkaCluster } from "../wire-client/kafka-cluster.ts";
 import { succeeded } from "../wire-client/kafka-error.ts";
 import { brokerConfigs, ownConfigs } from "../wire-client/topic-configs.ts";
 import { listAcls } from "./kafka-acls.ts";
-import { isQuire } from "./kafka-job-guard.ts";
+import { quireLevelOf } from "./kafka-job-guard.ts";
 import { COPIED_CONFIGS } from "./kafka-settings.ts";
 import { kafkaShareConfigs } from "./kafka-share-configs.ts";
 
@@ -31,7 +31,7 @@ export function leftInKafka(
 ): Promise<string[]> {
   const { brokers } = cluster;
   return findLeftOut({
-    "job options of a Quire cluster": async () => ((await isQuire(cluster)) ? [QUIRE_SOURCE] : []),
+    "job options of a Quire cluster": async () => ((await quireLevelOf(cluster)) === undefined ? [] : [QUIRE_SOURCE]),
     async "transactional ids"() {
       const listAt = async (address: string) =>
         succeeded("listing the transactions", await brokers.send(address, ListTransactionsClient, {}));

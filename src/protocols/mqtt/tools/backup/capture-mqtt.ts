@@ -4,7 +4,6 @@
  */
 
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { KIB } from "../../../../base/limits.ts";
 import { MQTT_PARTITIONS } from "../../../../base/topics/coordinator-topic.ts";
 import type { BackupPartition } from "../../../../client/backup/backup-calls.ts";
@@ -28,7 +27,7 @@ const SESSION_ROWS = /\["(session|subscription)",/g;
 export async function captureMqtt(run: PartRun): Promise<MqttBackup | undefined> {
   const { version, topics: all } = await run.calls.of(MqttBackupCalls).sources();
   const sources = all.filter(({ topic }) => run.isWanted(topic));
-  const dropsDenied = run.isWhole && supports(run.calls, features.mqttImport) && (await isKnownToDrop(run.quire));
+  const dropsDenied = run.isWhole && (await isKnownToDrop(run.quire));
   if (sources.length === 0 && !dropsDenied) return undefined;
   const table = await run.quire.mqtt().mappings().catch(undefinedIfDenied);
   if (table === undefined)
@@ -52,7 +51,7 @@ export async function captureMqtt(run: PartRun): Promise<MqttBackup | undefined>
     topics: [...topics.values()],
     coordinators,
     ...(dropsDenied && { dropsDenied }),
-    ...(supports(run.calls, features.exactCopies) && { hasCurrentScans: true }),
+    hasCurrentScans: true,
   };
 }
 

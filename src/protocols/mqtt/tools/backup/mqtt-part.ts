@@ -1,10 +1,8 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.ts";
-import { features } from "../../../../base/feature-level.ts";
 import { plural } from "../../../../base/text/format.ts";
 import type { BackupPart, PartReport } from "../../../../tools/backup/backup-part.ts";
 import { mqttKey } from "../../../../tools/backup/manifest.ts";
 import type { RestorePoint } from "../../../../tools/backup/restore-point.ts";
-import { setsLevels } from "../../model/mapping.ts";
 import { DROPPING } from "../dropping-kind.ts";
 import { captureMqtt } from "./capture-mqtt.ts";
 import { hasMqtt, planMqtt } from "./plan-mqtt.ts";
@@ -19,7 +17,6 @@ export const mqttPart: BackupPart = {
     if (mqtt === undefined) return undefined;
     return {
       addTo: (manifest) => ({ ...manifest, mqtt }),
-      needsLevel10: mqtt.dropsDenied || hasLargeSessions(mqtt.coordinators) || mqtt.mappings.some(setsLevels),
       // A change of the mappings moves retained messages, perhaps into a partition that was already read.
       changedSince: async () =>
         mqtt.version === (await run.quire.mqtt().mappings()).version ? undefined : "the MQTT mappings",
@@ -29,7 +26,7 @@ export const mqttPart: BackupPart = {
     const saved = mqttIn(manifest);
     return saved && reportOf(saved.mappings.length, saved.topics, saved.coordinators);
   },
-  async plan({ quire, destination, point, topics, choices, checkFile, checkLevel }) {
+  async plan({ quire, destination, point, topics, choices, checkFile }) {
     const saved = savedAt(point);
     if (saved === undefined) return { leftOut: [] };
     // The choice concerns all clients of the cluster, so a restore of some topics does not make it.
@@ -37,18 +34,9 @@ export const mqttPart: BackupPart = {
     const leftOut = saved.dropsDenied && !drops ? [DROPPING] : [];
     if (!hasMqtt(saved, topics) && !drops) return { leftOut };
     if (!choices.groups) return { leftOut: ["MQTT's mappings, retained messages and sessions", ...leftOut] };
-    if (drops) await checkLevel(features.mqttImport, "the backup has an import from Mosquitto, which needs");
-    await checkLevel(features.mqtt, "the backup has the state of MQTT, which needs");
     const plan = await planMqtt(quire, saved, topics);
     const coordinators = [...plan.coordinators.values()];
     const { warnings } = plan;
-    if (plan.table?.mappings.some(setsLevels))
-      await checkLevel(features.mappingLevels, "the backup has MQTT mappings with levels, which need");
-    if (hasLargeSessions(coordinators))
-      await checkLevel(
-        features.largeSessions,
-        "the backup has MQTT sessions with over 1,000 subscriptions, which need",
-      );
     for (const { files } of [...plan.retained.flatMap(({ retained }) => retained), ...coordinators])
       for (const file of files) checkFile(mqttKey(file), file);
     const { facts, lines } = reportOf(plan.table?.mappings.length ?? 0, plan.retained, coordinators);
@@ -67,9 +55,6 @@ export const mqttPart: BackupPart = {
     };
   },
 };
-
-const hasLargeSessions = (coordinators: readonly CoordinatorBackup[]): boolean =>
-  coordinators.some((each) => each.hasLargeSessions);
 
 /**
  * Returns the saved state for a restore to a time. The sessions and retained messages of a later backup may be ahead of

@@ -1,6 +1,5 @@
 /** Carries out an `MqttPlan` after the records are restored. Every step can be repeated. */
 
-import { features, supports } from "../../../../base/feature-level.ts";
 import type { Quire } from "../../../../client/index.ts";
 import type { Destination } from "../../../../tools/backup/destination.ts";
 import { forEachLimited } from "../../../../tools/backup/for-each-limited.ts";
@@ -43,12 +42,11 @@ export async function restoreMqtt(
     else await addMilestone(quire, [topic], Milestone.mqtt, signal);
   }
   const cuts = await retainedCuts(plan.coordinators.values(), read);
-  const isExact = plan.hasCurrentScans && supports(await quire.backupCalls(), features.exactCopies);
-  if (isExact) await restoreOffsets(run, plan, cuts);
-  if (cuts.size > 0 && !(isExact && plan.hasSameMappings)) {
-    const cause = isExact
+  if (plan.hasCurrentScans) await restoreOffsets(run, plan, cuts);
+  if (cuts.size > 0 && !(plan.hasCurrentScans && plan.hasSameMappings)) {
+    const cause = plan.hasCurrentScans
       ? "the cluster maps MQTT topics to other partitions"
-      : `the saved cluster or this one lacks feature level ${features.exactCopies.level}`;
+      : "the backup was made below feature level 10";
     warnings.push(
       `MQTT sessions that were waiting for retained messages may get them more than once, because ${cause}`,
     );

@@ -21,7 +21,7 @@ export interface CoordinatorBackup {
   readonly sessions: number;
   /** The topics to which the sessions refer. */
   readonly topicIds: readonly string[];
-  /** Set if a session has more subscriptions than a cluster below feature level 10 would restore. */
+  /** Set if a session has more than 1,000 subscriptions. */
   readonly hasLargeSessions?: true;
   /** One for each page. */
   readonly files: readonly SavedFile[];

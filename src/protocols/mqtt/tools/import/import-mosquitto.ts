@@ -52,7 +52,7 @@ function usersPerRequest(passwords: PasswordFile | undefined): number {
   return size;
 }
 
-/** @throws QuireError QUOTA_EXCEEDED or INVALID_FIELD before any change; FEATURE_LEVEL_UNSUPPORTED */
+/** @throws QuireError QUOTA_EXCEEDED or INVALID_FIELD before any change */
 export async function importMosquitto(quire: Quire, options: MosquittoImport): Promise<ImportEntry[]> {
   const { passwords, acl, anonymousUser, dryRun } = options;
   const mqtt = quire.mqtt();

@@ -1,9 +1,8 @@
-/** Finds the jobs and settings of feature level 9 in a backup, and decides where restored flows lead. */
+/** Finds the flows that a choice of topics cuts, and decides where restored flows lead. */
 import { cutFlowsText, prefixedTopic, type RenameTopic } from "../../base/queues/flow-link.ts";
-import { changesKeeping, hasTenantLimits } from "../../base/queues/queue-settings.ts";
 import { type Chunk, chunksOf, type DetailsFile, type TopicBackup } from "./manifest.ts";
 
-interface SavedTopic extends Pick<TopicBackup, "name" | "queues" | "schedules"> {
+interface SavedTopic extends Pick<TopicBackup, "name"> {
   readonly partitions: readonly {
     readonly carried: readonly Chunk[];
     readonly chunks: readonly Chunk[];
@@ -15,18 +14,6 @@ export const savedTopic = (topic: TopicBackup): SavedTopic => ({
   ...topic,
   partitions: topic.partitions.map((partition) => ({ ...partition, carried: [], chunks: chunksOf(partition) })),
 });
-
-export const hasFeaturesInRecords = ({ partitions }: SavedTopic): boolean =>
-  partitions.some(({ carried, chunks }) => [...carried, ...chunks].some(({ hasJobFeatures }) => hasJobFeatures));
-
-export const hasFeaturesInGroups = ({ partitions, queues }: SavedTopic): boolean =>
-  partitions.some(({ details = [] }) => details.length > 0) ||
-  queues.some(({ settings }) => changesKeeping(settings) || hasTenantLimits(settings));
-
-export const hasJobFeatures = (topic: SavedTopic): boolean =>
-  hasFeaturesInRecords(topic) ||
-  hasFeaturesInGroups(topic) ||
-  topic.schedules.some(({ overlap, missed }) => overlap || missed);
 
 /** Returns a warning for each topic whose flows have jobs outside of these topics. */
 export function cutFlowWarnings(topics: readonly SavedTopic[]): string[] {
