@@ -5,6 +5,8 @@ import { root, start, startTool } from "./lib/project.mjs";
 
 /** Release 0.5.0. Its programs and brokers must keep working with this release. */
 const LAST_RELEASE = "92f8b41f";
+/** The RPCs, messages and fields that were removed on purpose since then. */
+const REMOVED_FROM_PROTOCOL = /"([GS]etCompatibility(Request|Response)?|ChangedDefault|waives_rules)".* was deleted/;
 const STEPS_AT_ONCE = 2;
 
 /**
@@ -69,12 +71,13 @@ async function runStep(name, check) {
 async function checkProtocolChanges(commit) {
   if (git("cat-file", "-e", `${commit}:proto`).status !== 0)
     return { skipped: `needs commit ${commit} in the git history` };
-  await startTool("buf", [
-    "breaking",
-    "proto",
-    "--against",
-    `.git#ref=${git("rev-parse", commit).stdout.trim()},subdir=proto`,
-  ]);
+  const against = `.git#ref=${git("rev-parse", commit).stdout.trim()},subdir=proto`;
+  // The settings of buf can only exempt whole files. Its report has a line for each change, and `start` adds one.
+  await startTool("buf", ["breaking", "proto", "--against", against]).catch((thrown) => {
+    const lines = thrown.message.split("\n");
+    const others = lines.filter((/** @type {string} */ line) => !REMOVED_FROM_PROTOCOL.test(line));
+    if (others.length > 1 || lines.length === 1) throw new Error(others.join("\n"));
+  });
 }
 
 /** @param {string[]} args */
