@@ -91,10 +91,7 @@ export function parseUpdateTopic(request: UpdateTopicRequest): { name: string; c
   return { name, change: { ...change, ...parseGrowth(request, mask) } };
 }
 
-/**
- * Returns the growth that a request asks for. The mask must name `keep_order`: earlier releases refuse an unknown path,
- * but would ignore an unknown field and add partitions without order.
- */
+/** Returns the growth that a request asks for. */
 function parseGrowth({ keepOrder, fences }: UpdateTopicRequest, mask: readonly string[]): TopicChange {
   if (!keepOrder) return fences.length === 0 ? {} : refuseField("fences", "is set without keep_order", "set both");
   for (const path of ["partitions", "keep_order"])

@@ -1,9 +1,7 @@
 import type { CallContext } from "../base/call-context.ts";
 import { QuireError } from "../base/errors.ts";
-import { features } from "../base/feature-level.ts";
 import { limits, queueLimits } from "../base/limits.ts";
 import type { AcksName } from "../base/records/record-batch.ts";
-import { requireFeature } from "../base/refusals.ts";
 import type { OfferedBatch } from "../core/broker/data-plane-port.ts";
 import { answerOf } from "../server/listener/grpc/answer-of.ts";
 import * as routing from "../server/routing/append.ts";
@@ -139,14 +137,13 @@ function appendsOf(
   }));
 }
 
-/** @throws QuireError INVALID_FIELD, NOT_READY, FEATURE_LEVEL_UNSUPPORTED */
+/** @throws QuireError INVALID_FIELD, NOT_READY */
 function parseKey({ view }: Edge, request: AppendRequest, { caller }: CallContext): KeyedRequest | undefined {
   if (request.idempotencyKey === undefined) return undefined;
   if (request.producerId !== 0 || request.transactional || acksField(request.acks, "acks") === "none")
     refuseField("idempotency_key", "is set with producer_id, transactional or ACKS_NONE", "set only one of them");
   // An old view may lack partitions, and would send a retry to another one.
   checkReady(view);
-  requireFeature(view, features.idempotencyKeys);
   return keyedRequest(request.idempotencyKey, caller.principal, request.records);
 }
 

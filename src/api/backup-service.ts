@@ -1,7 +1,5 @@
 import { type CallContext, maySee } from "../base/call-context.ts";
-import { features, supports } from "../base/feature-level.ts";
 import { backupLimits, limits } from "../base/limits.ts";
-import { featureRefusal, metadataNotRead, requireFeature } from "../base/refusals.ts";
 import { decodeDetails } from "../core/broker/backup/details/details-page.ts";
 import type { CopyTarget } from "../core/broker/copies/copies-port.ts";
 import type { FinishedJobs } from "../core/broker/queues/state/queue-steps.ts";
@@ -28,7 +26,6 @@ export async function pauseCommits(
   context: CallContext,
 ): Promise<Init<messages.PauseCommitsResponse>> {
   const pauseMs = integer(request.pauseMs, "pause_ms", 1, backupLimits.pauseMsMax);
-  checkLevel(edge);
   return { token: await commits.pauseCommits(edge, pauseMs, context) };
 }
 
@@ -37,7 +34,6 @@ export async function resumeCommits(
   { token }: messages.ResumeCommitsRequest,
   context: CallContext,
 ): Promise<Init<messages.ResumeCommitsResponse>> {
-  checkLevel(edge);
   return { undisturbed: (await commits.resumeCommits(edge, context)) === token && token !== "" };
 }
 
@@ -48,7 +44,6 @@ export async function capturePartitions(
 ): Promise<Init<messages.CapturePartitionsResponse>> {
   count(request.partitions, "partitions", 1, backupLimits.partitionsAtOnce);
   const wanted = request.partitions.map((each, at) => parsePartition(each, `partitions[${at}]`));
-  checkLevel(edge);
   const captured = await mapSome(
     wanted,
     wanted.length,
@@ -68,7 +63,6 @@ export async function captureJobs(
 ): Promise<Init<messages.CaptureJobsResponse>> {
   const [group, partition] = parseQueue(request);
   const from = offsetField(request.offset, "offset");
-  checkLevel(edge);
   const { finished, deadLetters, next } = await edge.dataPlane.backup.captureJobs(group, partition, from, request);
   return { finished: finished.map(([first, to]) => ({ from: first, to })), deadLetters, nextOffset: next };
 }
@@ -76,7 +70,6 @@ export async function captureJobs(
 export async function restoreJobs(edge: Edge, request: messages.RestoreJobsRequest): Promise<Empty> {
   const [group, partition] = parseQueue(request);
   const jobs = parseJobs(request);
-  checkLevel(edge);
   await edge.dataPlane.backup.restoreJobs(group, partition, jobs);
   return {};
 }
@@ -98,7 +91,6 @@ export async function exportBatches(
   const at = parsePartition(required(request.partition, "partition"), "partition");
   const offset = offsetField(request.offset, "offset");
   const endOffset = integer(request.endOffset, "end_offset", offset, Number.MAX_SAFE_INTEGER);
-  checkLevel(edge);
   return await edge.dataPlane.backup.export(
     at,
     { offset, endOffset, carried: request.carried, withHidden: request.withHidden },
@@ -116,7 +108,6 @@ export async function exportJobDetails(
     cursor: request.cursor,
     endOffset: offsetField(request.endOffset, "end_offset"),
   };
-  requireFeature(edge.view, features.jobFeatures, "job details need");
   return await edge.dataPlane.backup.exportDetails(at, read);
 }
 
@@ -124,9 +115,6 @@ export async function importJobDetails(edge: Edge, request: messages.ImportJobDe
   const at = parsePartition(required(request.partition, "partition"), "partition");
   const renames = new Map(request.renames.map(({ topic, copy }, i) => [topic, topicName(copy, `renames[${i}].copy`)]));
   const write = { groups: parseGroups(request.groups), page: decodeDetails(request.details), renames };
-  requireFeature(edge.view, features.jobFeatures, "job details need");
-  if (write.page.groups.some(({ postponed }) => postponed !== undefined))
-    requireFeature(edge.view, features.exactCopies, "copies of postponed jobs need");
   await edge.dataPlane.backup.importDetails(at, write);
   return {};
 }
@@ -168,11 +156,4 @@ function parseJobs(request: messages.RestoreJobsRequest): FinishedJobs {
     return parseDeadLetter(letter, field);
   });
   return { finished, deadLetters };
-}
-
-/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
-function checkLevel({ view: { featureLevel, ready, self } }: Edge): void {
-  if (supports(featureLevel, features.operations)) return;
-  if (!ready) throw metadataNotRead(self);
-  throw featureRefusal(features.copies, featureLevel, "backups need");
 }

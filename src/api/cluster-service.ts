@@ -40,7 +40,6 @@ export async function getMetadata(
   const isPaged = request.pageSize !== 0 || after !== "";
   const pageSize = integerOr(request.pageSize, "page_size", 1, TOPIC_NAMES_MAX, TOPIC_NAMES_MAX);
   checkReady(edge.view);
-  // Clients of release 0.1.0 do not support pages. They get one response, which may be as large as a client accepts.
   const select = (): TopicPage =>
     topicPage(
       visibleTopics(edge.view, context),
@@ -61,7 +60,7 @@ export async function getMetadata(
     refuseField(
       "topics",
       `selects ${total} topics, which do not fit into one response`,
-      "request fewer topics, set page_size, or upgrade the Quire client",
+      "request fewer topics, or set page_size",
     );
   }
   return {
@@ -94,9 +93,7 @@ async function viewOfOther(
   const nodeId = nodeIdField(request.nodeId, "node_id");
   const other = view.isAlive(nodeId) ? view.broker(nodeId) : undefined;
   if (other === undefined || brokerCalls === undefined || context.forwarded) throw notConnected(nodeId);
-  const answer = await brokerCalls.call(other, context, clusterService.DescribeCluster, request);
-  // A broker of an older release does not name itself.
-  return { ...answer, answeredByNodeId: nodeId };
+  return await brokerCalls.call(other, context, clusterService.DescribeCluster, request);
 }
 
 export function watchMetadata(

@@ -1,9 +1,7 @@
 import { type CallContext, maySee } from "../base/call-context.ts";
 import { topicSubscription } from "../base/connections/subscription-log.ts";
-import { features, supports } from "../base/feature-level.ts";
 import { backupLimits, limits } from "../base/limits.ts";
 import { batchEnd, copyLimits, type QueuePosition } from "../base/records/copied-batch.ts";
-import { featureRefusal, metadataNotRead } from "../base/refusals.ts";
 import type { CopyTarget, CopyWrite } from "../core/broker/copies/copies-port.ts";
 import * as routing from "../server/routing/copies.ts";
 import type {
@@ -69,8 +67,6 @@ export async function writeCopy(
   checkId(milestone, "milestone", 0);
   const letters = queuePositions.flatMap(({ held, retried, freed }) => [...held, ...retried, ...freed]);
   count(letters, "queue_positions.held, retried and freed", 0, backupLimits.deadLettersAtOnce);
-  if (bounds.length + letters.length > 0 || milestone !== "" || request.batches.some(({ hidden }) => hidden === true))
-    checkWholeCopies(edge);
   const expireBefore = offsetField(request.expireBefore, "expire_before");
   const write = {
     ...parseTarget(request),
@@ -95,18 +91,6 @@ function parseLetters(position: Required<QueuePosition>, i: number): QueuePositi
     return { ...parsed, reason: parsed.reason ?? "" };
   });
   return { ...position, held };
-}
-
-/**
- * Refuses fields that the feature level lacks. The check comes before the request is forwarded, because an older leader
- * would ignore the fields.
- *
- * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY
- */
-function checkWholeCopies({ view: { featureLevel, ready, self } }: Edge): void {
-  if (supports(featureLevel, features.wholeCopies)) return;
-  if (!ready) throw metadataNotRead(self);
-  throw featureRefusal(features.wholeCopies, featureLevel);
 }
 
 function parseTarget({ topic, topicId, partition }: CopyTarget): CopyTarget {

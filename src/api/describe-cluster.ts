@@ -54,9 +54,7 @@ export function* describeCluster(
     const missing = missingOn.get(replica.nodeId) ?? new Missing();
     missingOn.set(replica.nodeId, missing);
     missing.add(replica);
-    // Replicas whose condition is unknown do not count, because tools of release 0.1.0 wait until this number is 0.
-    // During a rolling upgrade, the condition of a complete replica is unknown if its own broker or the leader of its
-    // partition runs release 0.1.0.
+    // A replica whose condition is unknown may be complete.
     if (replica.condition !== "unknown") underReplicated.add(replica.replicaSetId);
   });
   const hasMachines = view.brokers().some(({ machine }) => machine !== undefined);

@@ -34,7 +34,7 @@ const FETCH_WAIT_MS_MAX = 60_000;
 export const FETCH_DEADLINE_MS = FETCH_WAIT_MS_MAX + 5_000;
 
 export async function fetch(edge: Edge, request: FetchRequest, context: CallContext): Promise<Init<FetchResponse>> {
-  const parsed = parseFetch(request, edge.view.featureLevel);
+  const parsed = parseFetch(request);
   context.subscriptions?.touch(topicSubscription(parsed.topic));
   const { batches, readableOffset, logStartOffset, nextOffset, leader } = await routing.fetch(edge, parsed, context);
   context.subscriptions?.fetched(parsed.topic, parsed.partition, nextOffset, recordsFrom(parsed.offset, batches));
@@ -49,8 +49,8 @@ export async function fetch(edge: Edge, request: FetchRequest, context: CallCont
   return parsed.filter === undefined ? response : { ...response, isFiltered: true };
 }
 
-/** @throws QuireError INVALID_FIELD, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED */
-function parseFetch(request: FetchRequest, featureLevel: number): LocalFetchRequest {
+/** @throws QuireError INVALID_FIELD, INVALID_NAME */
+function parseFetch(request: FetchRequest): LocalFetchRequest {
   const bytesMax = integerOr(request.maxBytes, "max_bytes", 1, FETCH_BYTES_MAX, FETCH_BYTES_DEFAULT);
   const bytesMin = integerOr(request.minBytes, "min_bytes", 1, FETCH_BYTES_MAX, 1);
   if (bytesMin > bytesMax)
@@ -64,7 +64,7 @@ function parseFetch(request: FetchRequest, featureLevel: number): LocalFetchRequ
     waitMsMax: integer(request.maxWaitMs, "max_wait_ms", 0, FETCH_WAIT_MS_MAX),
     uncommitted: request.uncommitted,
     kafkaCompressions: request.kafkaCompressions,
-    filter: filterField(request.filter, "filter", featureLevel),
+    filter: filterField(request.filter, "filter"),
     rack: rackField(request.rack, "rack"),
   };
 }

@@ -1,10 +1,8 @@
-import { features, supports } from "../base/feature-level.ts";
 import type { Clock } from "../base/ports.ts";
 import { ANONYMOUS, BROKERS, type ClientLane, type Scheduler } from "../base/scheduler/scheduler.ts";
-import type { ClusterView } from "../core/cluster/view.ts";
 import type { CallStep } from "../server/listener/grpc/active-call.ts";
 import { shuttingDown } from "../server/listener/grpc/call-pipeline.ts";
-import { forwardedCaller, isForwarded, isTunnelled } from "../wire/forwarding.ts";
+import { forwardedCaller, isTunnelled } from "../wire/forwarding.ts";
 
 /**
  * Marks a call to the server for brokers as forwarded, and takes the original caller from its headers. A stream from a
@@ -37,18 +35,6 @@ export function forwardedLanes(scheduler: Scheduler): CallStep {
     });
   };
 }
-
-/**
- * Marks the calls that another broker has forwarded to the public server. Only brokers of release 0.1.0 forward
- * requests to this server, with a header that every client can send. The header is therefore ignored from feature level
- * 2 on, when no such broker is left in the cluster.
- */
-export const acceptForwardedFromOldBrokers =
-  (view: Pick<ClusterView, "featureLevel">): CallStep =>
-  (call) => {
-    if (call.isStream || supports(view, features.peerForwarding) || !isForwarded(call.headers)) return;
-    call.context = { ...call.context, forwarded: true };
-  };
 
 /**
  * Waits for the forwarded requests in progress before this broker stops. The server for brokers cannot wait for them,

@@ -1,10 +1,9 @@
 /** Lists and deletes consumer groups, and resets their offsets. */
 
 import { type CallContext, maySee } from "../base/call-context.ts";
-import { features } from "../base/feature-level.ts";
 import { filterBytes } from "../base/filters/filter.ts";
 import { kafkaGroupLimits, limits, MIB } from "../base/limits.ts";
-import { partitionNotFound, requireFeature, topicNotFound } from "../base/refusals.ts";
+import { partitionNotFound, topicNotFound } from "../base/refusals.ts";
 import type { Position } from "../core/broker/data-plane-port.ts";
 import type { GroupInfo } from "../core/cluster/group-info.ts";
 import type { ClusterView, TopicPartition } from "../core/cluster/view.ts";
@@ -102,7 +101,6 @@ export async function resetOffsets(
   const positionOf = parsePositions(request);
   checkReady(edge.view);
   const metadata = parseMetadata(request);
-  if (metadata.size > 0) requireFeature(edge.view, features.exactCopies, "resets with kafka_metadata need");
   const topics = request.topics.map(({ topic }, i) => topicName(topic, `topics[${i}].topic`));
   // A topic without partition numbers also selects the partitions that were just added.
   await edge.topicLookup.catchUp(topics, context);

@@ -6,7 +6,6 @@ import { type NodeId, type Offset, offset } from "../base/ids.ts";
 import type { LoadSource } from "../base/load/load-source.ts";
 import { ALL_KAFKA_COMPRESSIONS } from "../base/records/kafka-batch.ts";
 import { Acks } from "../base/records/record-batch.ts";
-import { filterIgnored } from "../base/refusals.ts";
 import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../core/broker/copies/copies-port.ts";
 import type { FetchRequest } from "../core/broker/data-plane-port.ts";
 import type { CommittedOffsetQuery, OffsetCommit } from "../core/broker/group-offsets/group-offsets-port.ts";
@@ -215,11 +214,10 @@ export class GrpcRemoteBroker implements RemoteBroker {
       uncommitted,
       kafkaCompressions,
     };
-    const { batches, highWatermark, logStartOffset, nextOffset, leader, isFiltered } = await this.#call(
+    const { batches, highWatermark, logStartOffset, nextOffset, leader } = await this.#call(
       fetchService.Fetch,
       filter === undefined ? request : { ...request, filter: filter.filter },
     );
-    if (filter !== undefined && isFiltered !== true) throw filterIgnored(`broker ${this.#broker.nodeId}`);
     return {
       batches,
       readableOffset: offset(highWatermark),
@@ -299,25 +297,16 @@ function withoutDefaultOptions(record: PlainRecord): Init<AppendRecordMessage> {
 }
 
 /**
- * Converts the response to an `Append` whose records all belong to one partition. A leader that runs release 0.1.0
- * returns one result for each record, although it also writes them as one batch.
+ * Converts the response to an `Append` whose records all belong to one partition.
  *
  * @throws QuireError the reason why the records were not written, or may not have been written
  */
-function writtenFrom({ parts, records }: AppendResponse, count: number): WrittenRecords {
-  const [part] = parts;
-  const failed = part?.error ?? records.find(({ error }) => error !== null)?.error;
-  if (failed) throw fromStatus(failed);
-  const answered = part?.recordCount ?? records.length;
-  const [first = { offset: -1, replicasOnDisk: 0 }] = records;
-  if (answered === count)
-    return {
-      baseOffset: offset(part?.baseOffset ?? first.offset),
-      replicasOnDisk: (part ?? first).replicasOnDisk,
-      duplicates: part?.duplicates ?? [],
-    };
+function writtenFrom({ parts: [part] }: AppendResponse, count: number): WrittenRecords {
+  if (part?.error) throw fromStatus(part.error);
+  if (part?.recordCount === count)
+    return { baseOffset: offset(part.baseOffset), replicasOnDisk: part.replicasOnDisk, duplicates: part.duplicates };
   throw new QuireError(
     "WRITE_OUTCOME_UNKNOWN",
-    `the leader answered for ${answered} of ${count} records; the others may or may not be written`,
+    `the leader answered for ${part?.recordCount ?? 0} of ${count} records; the others may or may not be written`,
   );
 }

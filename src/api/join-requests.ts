@@ -29,12 +29,11 @@ const CLIENT_ID_LENGTH_MAX = 249;
 const HOLDING_MAX = 20_000;
 const PATTERN = /^[A-Za-z0-9._*-]+$/;
 
-/** @throws QuireError INVALID_FIELD, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED */
-export function parseEnter(enter: JoinRequestEnter, featureLevel: number): GroupEntry {
+/** @throws QuireError INVALID_FIELD, INVALID_NAME */
+export function parseEnter(enter: JoinRequestEnter): GroupEntry {
   return {
     ...parseMember(enter, "enter"),
-    filter:
-      enter.filter == null ? undefined : (filterField(enter.filter, "enter.filter", featureLevel)?.filter ?? null),
+    filter: enter.filter == null ? undefined : (filterField(enter.filter, "enter.filter")?.filter ?? null),
     holding: parseHolding(enter.holding, "enter.holding"),
     begin: parseBegin(enter.begin, "enter.begin"),
     commitsAhead: enter.commitsAhead,

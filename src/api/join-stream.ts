@@ -118,7 +118,7 @@ export class JoinStream implements BidiHandler<JoinRequest>, MemberStream {
 
   #enter(enter: JoinRequestEnter): void {
     if (this.#membership !== undefined) throw enteredTwice();
-    const entry = parseEnter(enter, this.#edge.view.featureLevel);
+    const entry = parseEnter(enter);
     this.#isFiltered = entry.filter != null;
     authorizeStream(this.#stream, toEnter, enter, this.#edge);
     this.#stream.list(groupSubscription(enter.group));

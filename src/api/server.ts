@@ -16,12 +16,7 @@ import { publicServerOptions } from "../wire/channel-options.ts";
 import { bindServer, stopServer } from "../wire/server/grpc-server.ts";
 import type { CreateServer, RpcServer } from "../wire/transport.ts";
 import type { Edge } from "./edge.ts";
-import {
-  acceptForwarded,
-  acceptForwardedFromOldBrokers,
-  ForwardedRequestDrain,
-  forwardedLanes,
-} from "./forwarded-requests.ts";
+import { acceptForwarded, ForwardedRequestDrain, forwardedLanes } from "./forwarded-requests.ts";
 import { Health, type Readiness } from "./health.ts";
 import type { MethodTable } from "./method-row.ts";
 import { addMethods, rowsFor, serviceNames } from "./method-table.ts";
@@ -130,14 +125,7 @@ export class PublicServer {
     });
     this.#server.onConnection((connection) => listed.accept(connection));
     const login = [...(options.login === undefined ? [] : [options.login, loggedIn]), listed.step];
-    const allSteps = [
-      countRefusedCalls(edgeMetrics),
-      this.#limitCalls,
-      acceptForwardedFromOldBrokers(routing.view),
-      ...login,
-      decodeRequest,
-      ...steps,
-    ];
+    const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, ...login, decodeRequest, ...steps];
     this.#server.beforeLargeRequest?.((call) => logInEarly(call, options.login));
     const unsent = new UnsentAnswers();
     this.#calls = new CallPipeline(this.#edge, allSteps, { tunnel: options.tunnel, unsent });

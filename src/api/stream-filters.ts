@@ -15,7 +15,7 @@ export class StreamFilters {
   }
 
   /** @throws QuireError as `filterField` */
-  compile(message: FilterMessage | undefined, field: string, featureLevel: number): RecordMatcher | undefined {
+  compile(message: FilterMessage | undefined, field: string): RecordMatcher | undefined {
     const filter = normalFilter(message);
     if (filter === undefined) return undefined;
     const known = this.#known.find((matcher) => isSameFilter(matcher.filter, filter));
@@ -25,7 +25,7 @@ export class StreamFilters {
       this.#known = [...new Set(this.#inUse())].filter((matcher) => matcher !== undefined);
     if (this.#known.length >= perStream)
       refuseField(field, `exceeds the limit of ${perStream} different filters on a stream`, "open another stream");
-    const matcher = filterField(message, field, featureLevel);
+    const matcher = filterField(message, field);
     if (matcher !== undefined) this.#known.push(matcher);
     return matcher;
   }

@@ -190,7 +190,7 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
         },
       );
     }
-    const parsed = parseAdd(add, this.#filters, this.#edge.view.featureLevel);
+    const parsed = parseAdd(add, this.#filters);
     if (parsed instanceof QuireError) return this.#refuse(id, parsed);
     const { at, start, bytesMax } = parsed;
     const subscription = new Subscription(this, id, { ...at, lane: this.#stream.context.lane });
@@ -393,11 +393,10 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
 function parseAdd(
   add: SubscribeAdd,
   filters: StreamFilters,
-  featureLevel: number,
 ): { at: ReadTarget; start: Position; bytesMax: number } | QuireError {
   const { topic, partition, position, uncommitted, kafkaCompressions, maxBytes } = add;
   try {
-    const filter = filters.compile(add.filter, "add.filter", featureLevel);
+    const filter = filters.compile(add.filter, "add.filter");
     return {
       at: {
         topic: topicName(topic, "add.topic"),

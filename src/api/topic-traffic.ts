@@ -24,7 +24,7 @@ export async function getTopicTraffic(
   edge: Edge,
   request: GetTopicTrafficRequest,
   context: CallContext,
-): Promise<TopicTraffic> {
+): Promise<Omit<TopicTraffic, "outdatedBrokers">> {
   const topic = topicName(request.topic, "topic");
   const count = integerOr(request.maxParties, "max_parties", PARTY_COUNT.min, PARTY_COUNT.max, PARTY_COUNT.value);
   const { assignments } = await findTopic(edge, topic, context);
@@ -83,7 +83,6 @@ export async function getTopicTraffic(
     readers: readers.parties(readerKeys, "readers"),
     hidesClients: !allows(context, onCluster("describe")),
     unreportedBrokers: brokers.unreported.toSorted((a, b) => a - b),
-    outdatedBrokers: brokers.outdated,
   };
 }
 

@@ -5,9 +5,8 @@
  */
 
 import { QuireError } from "../base/errors.ts";
-import { features } from "../base/feature-level.ts";
 import type { NodeId } from "../base/ids.ts";
-import { notConnected, requireFeature } from "../base/refusals.ts";
+import { notConnected } from "../base/refusals.ts";
 import { isLarge } from "../base/topics/size-limits.ts";
 import type { LocalQueues } from "../core/broker/queues/local-queues.ts";
 import type { BrokerInfo, ClusterView } from "../core/cluster/view.ts";
@@ -37,7 +36,7 @@ interface Route {
 }
 
 export interface TunnelOptions {
-  readonly view: Pick<ClusterView, "self" | "featureLevel" | "brokers" | "isAlive" | "watch">;
+  readonly view: Pick<ClusterView, "self" | "brokers" | "isAlive" | "watch">;
   readonly queues: Pick<LocalQueues, "view">;
   /** This broker answers a method itself unless its row says `isTunnelled`. */
   readonly methods: MethodTable;
@@ -146,7 +145,6 @@ export class Tunnel {
     if (!view.isAlive(to.nodeId)) throw notConnected(to.nodeId);
     const row = this.#options.methods.get(call.method);
     if (row?.isTunnelled !== true) return undefined;
-    requireFeature(view, features.relay);
     return { to, method: row.method as Method };
   }
 }

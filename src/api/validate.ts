@@ -4,14 +4,12 @@
  */
 
 import { QuireError, type Reason } from "../base/errors.ts";
-import { features } from "../base/feature-level.ts";
 import { compileFilter, type RecordMatcher } from "../base/filters/compile-filter.ts";
 import { normalFilter } from "../base/filters/filter.ts";
 import { type NodeId, nodeId, type Offset, offset } from "../base/ids.ts";
 import { limits } from "../base/limits.ts";
 import { checkGroupName, checkProducerName, checkQueueGroupName, checkTopicName } from "../base/names.ts";
 import { Acks, type AcksName } from "../base/records/record-batch.ts";
-import { requireFeature } from "../base/refusals.ts";
 import type { Position } from "../core/broker/data-plane-port.ts";
 import type { FilterMessage } from "../wire/messages/messages.ts";
 import { NamedPosition, type PositionMessage } from "../wire/messages/messages.ts";
@@ -139,17 +137,11 @@ export function count(items: readonly unknown[], field: string, min: number, max
 /**
  * Returns the compiled filter of a request, or undefined if it has none.
  *
- * @throws QuireError INVALID_FIELD, FEATURE_LEVEL_UNSUPPORTED
+ * @throws QuireError INVALID_FIELD
  */
-export function filterField(
-  message: FilterMessage | null | undefined,
-  field: string,
-  featureLevel: number,
-): RecordMatcher | undefined {
+export function filterField(message: FilterMessage | null | undefined, field: string): RecordMatcher | undefined {
   const filter = normalFilter(message);
-  if (filter === undefined) return undefined;
-  requireFeature(featureLevel, features.filters);
-  return compileFilter(filter, field);
+  return filter && compileFilter(filter, field);
 }
 
 /** Returns undefined for a batch whose partition was not chosen by keys. */

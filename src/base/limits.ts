@@ -170,8 +170,8 @@ export const queueLimits = {
   /** Longer descriptions of errors are cut. */
   errorLength: 500,
   /**
-   * Cannot rise, because a broker of an earlier release would refuse a command that the others apply. The groups of
-   * AMQP queues therefore do not count, and `amqpLimits.storedQueues` bounds them.
+   * Cannot rise without a feature level, because replicas decide with it. The groups of AMQP queues therefore do not
+   * count, and `amqpLimits.storedQueues` bounds them.
    */
   groups: 10_000,
   groupsPerTopic: 100,

@@ -1,6 +1,5 @@
 import type { PublicServer } from "../api/server.ts";
 import { QuireError } from "../base/errors.ts";
-import { features, supports } from "../base/feature-level.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Clock } from "../base/ports.ts";
 import type { LocalDataPlane } from "../core/broker/data-plane.ts";
@@ -143,8 +142,6 @@ export function createStatistics(
   const to = (nodeId: NodeId) => ({ nodeId, timeoutMs: REPORT_MS_MAX });
   const mirrors = new Map<NodeId, RowMirror>();
   const askOther = (broker: NodeId): Promise<BrokerReport> => {
-    if (!supports(view, features.changedRows))
-      return peerClient.call(addressOf(broker), peerService.ReportStatistics, {}, to(broker));
     for (const known of mirrors.keys()) if (view.broker(known) === undefined) mirrors.delete(known);
     const mirror = mirrors.get(broker) ?? new RowMirror(clock, lane);
     mirrors.set(broker, mirror);
@@ -174,7 +171,7 @@ export function createStatistics(
     hurry,
   });
   const forPeers: OwnStatistics = {
-    report: (after) => (after === null ? own.report() : own.reportAfter(after)),
+    report: (after) => own.reportAfter(after),
     rows: (after) => rows.page(after),
     partitions: (query) => own.partitions(query),
     history: (query) => cluster.history.page(query),

@@ -1,4 +1,4 @@
-/** The port for streams of the public API between brokers. Both brokers need `features.relay`. */
+/** The port for streams of the public API between brokers. */
 import type { Metadata } from "@grpc/grpc-js";
 import type { Caller } from "../base/call-context.ts";
 import type { QuireError } from "../base/errors.ts";

@@ -6,8 +6,8 @@ export const clientChannelOptions = {
   "grpc-node.flow_control_window": limits.flowControlWindowBytes,
   "grpc.max_receive_message_length": limits.largeMessageBytes,
   "grpc.max_send_message_length": limits.largeMessageBytes,
-  // Tells this client from older ones, which cannot receive large records (`LargeResponses`) if they have no name, and
-  // do not wait for a parent partition if they have no version.
+  // Brokers tell by the name that this client receives large records (`LargeResponses`), and the console by the version
+  // that it waits for parent partitions.
   "grpc.primary_user_agent": "quiremq/0.4",
   // Disabled, because gRPC would otherwise repeat some failed calls without the caller's knowledge.
   "grpc.enable_retries": 0,

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { partitionOfKey } from "../../src/base/algorithms/murmur2.ts";
-import { features } from "../../src/base/feature-level.ts";
 import { fromStatus } from "../../src/wire/status.ts";
 import { refusal } from "../support/refusals.ts";
 import type { Message } from "../support/stubs.ts";
@@ -73,7 +72,6 @@ test("10,000 errors, one for each partition, fit into one response with their re
 
 test("job options do not make a request too large to be forwarded", async (context) => {
   const { asked, leader, replicas } = await startPair(context);
-  for (const { view } of [asked, leader]) view.featureLevel = features.queues.level;
   const records = Array(10_000).fill({ value: Buffer.alloc(170), job: { tenant: "t".repeat(128) } });
   await asked.stubs.ask("ProduceService.Append", { topic: "orders", records, byPartition: true }, patient);
   assert.equal(replicas[0]?.frames[0]?.batch.recordCount, 10_000);

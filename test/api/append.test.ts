@@ -109,22 +109,24 @@ test("any broker forwards records to the leaders", async (context) => {
 });
 
 test("a forwarded request is never forwarded again", async (context) => {
-  // Each broker takes the other one for the leader. Without the header, they would send the request back and forth.
+  // Each broker takes the other one for the leader, and they must not send the request back and forth.
   const disagreeing = async (leaderWaitMsMax: number) => {
     const { asked, leader, replicas } = await startPair(context, 1, { leaderWaitMsMax });
     replicas[0]?.stepDown({ nodeId: nodeId(1), term: term(9) });
     leader.view.setLeader({ topic: "orders", partition: 0 }, 1, 9);
-    return asked.stubs;
+    return asked;
   };
   // A broker that looked for a leader would answer with DEADLINE.
   const patient = await disagreeing(3_600_000);
   const forwarded = { metadata: { "quire-forwarded": "1" }, deadlineMs: 60_000 };
   const error = await refusal("NOT_LEADER", () =>
-    patient.ask("ProduceService.Append", { topic: "orders", records: [record("a")] }, forwarded),
+    patient.peerStubs.ask("ProduceService.Append", { topic: "orders", records: [record("a")] }, forwarded),
   );
   assert.equal(error.details["leaderNodeId"], "2");
   const hasty = await disagreeing(200);
-  await refusal("NOT_LEADER", () => hasty.ask("ProduceService.Append", { topic: "orders", records: [record("a")] }));
+  await refusal("NOT_LEADER", () =>
+    hasty.stubs.ask("ProduceService.Append", { topic: "orders", records: [record("a")] }),
+  );
 });
 
 test("a request that finds no leader waits for one", async (context) => {

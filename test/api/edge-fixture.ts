@@ -15,7 +15,8 @@ import type { CallStep } from "../../src/server/listener/grpc/active-call.ts";
 import { createRouting } from "../../src/server/routing/create-routing.ts";
 import type { ConnectBroker } from "../../src/server/routing/remote-broker.ts";
 import { dial } from "../../src/wire/channel/grpc-channel.ts";
-import { createServer } from "../../src/wire/server/grpc-server.ts";
+import { publicServerOptions } from "../../src/wire/channel-options.ts";
+import { bindServer, createServer } from "../../src/wire/server/grpc-server.ts";
 import type { FakeReplica } from "../support/fake-replica.ts";
 import { immediateLane } from "../support/immediate-lane.ts";
 import { createLocalBroker, type LocalBrokerOptions } from "../support/local-broker.ts";
@@ -91,8 +92,7 @@ export async function startEdge(
   const completeness = new FakeCompleteness();
   const metrics = new MemoryMetrics();
   const peerClient = new PeerClient(dial, clock);
-  // These brokers have no server for brokers, so they forward requests to the public address.
-  const calls = new ForwardedCalls(peerClient, { isAlive: () => true }, metrics);
+  const calls = new ForwardedCalls(peerClient, broker.view, metrics);
   const connect: ConnectBroker = (to, call) => new GrpcRemoteBroker(calls, to, call);
   const routing = createRouting(broker, {
     connect,
@@ -130,13 +130,20 @@ export async function startEdge(
     login,
   });
   await server.start();
+  const peerServer = createServer(publicServerOptions);
+  server.addForwardedServices(peerServer);
+  const peerAddress = `127.0.0.1:${await bindServer(peerServer, "127.0.0.1:0", "peerListen")}`;
   const { view } = broker;
-  view.setAddress(view.self, server.address);
+  view.setAddress(view.self, server.address, peerAddress);
   const stubs = new Stubs(server.address);
+  /** Calls this broker like another broker that forwards a request. */
+  const peerStubs = new Stubs(peerAddress);
   context.after(async () => {
     stubs.close();
+    peerStubs.close();
     await server.stop(200);
     peerClient.close();
+    peerServer.forceShutdown();
   });
   return {
     ...broker,
@@ -151,6 +158,8 @@ export async function startEdge(
     readiness,
     server,
     stubs,
+    peerAddress,
+    peerStubs,
   };
 }
 
@@ -161,8 +170,8 @@ export async function startEdge(
 export async function startPair(context: TestContext, partitions = 1, options: EdgeOptions = {}) {
   const asked = await startEdge(context, { ...options, nodeId: 1 });
   const leader = await startEdge(context, { ...options, nodeId: 2 });
-  asked.view.setAddress(2, leader.server.address);
-  leader.view.setAddress(1, asked.server.address);
+  asked.view.setAddress(2, leader.server.address, leader.peerAddress);
+  leader.view.setAddress(1, asked.server.address, asked.peerAddress);
   asked.view.addTopic("orders", partitions);
   leader.view.addTopic("orders", partitions);
   const replicas: FakeReplica[] = [];

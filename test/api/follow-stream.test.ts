@@ -4,7 +4,6 @@ import { type TestContext, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { crc32 } from "../../src/base/algorithms/crc32.ts";
 import type { QuireError } from "../../src/base/errors.ts";
-import { features } from "../../src/base/feature-level.ts";
 import { KIB, MIB } from "../../src/base/limits.ts";
 import { BodyFormat, type Frame } from "../../src/base/records/frame.ts";
 import { Compression } from "../../src/base/records/record-batch.ts";
@@ -23,7 +22,6 @@ const EARLIEST = { named: 1 };
 
 async function started(context: TestContext, partitions = 1, options: EdgeOptions = {}) {
   const edge = await startEdge(context, options);
-  edge.view.featureLevel = features.relay.level;
   edge.view.addTopic("orders", partitions);
   const replicas = Array.from({ length: partitions }, (_, partition) => edge.lead("orders", partition));
   const follow = (request: Message = {}): Stream => {

@@ -52,15 +52,9 @@ test("forwarded calls count for their original user, and share a lane until the 
   assert.deepEqual(users(), []);
 });
 
-test("a client cannot mark its request as forwarded once the feature level is 2", async (context) => {
+test("a client cannot mark its request as forwarded", async (context) => {
   const { asked } = await startPair(context);
   const answer = async () => (await asked.stubs.ask("FetchService.ListOffsets", { queries }, forwarded)).answers[0];
-  assert.notEqual(
-    (await answer()).error,
-    null,
-    "brokers of feature level 1 forward to this server, so it believes the mark and refuses",
-  );
-  asked.view.featureLevel = 2;
   assert.equal((await answer()).error, null, "the leader answered");
 });
 

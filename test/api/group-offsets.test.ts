@@ -134,13 +134,13 @@ test("only a broker can reset offsets with a commit", async (context) => {
   const generation = leader.groups.empty("billing");
   const commits = generations.map((_, partition) => ({ topic: "orders", partition, generation, offset: 1 }));
   await refusal("INVALID_FIELD", () => asked.stubs.ask("GroupService.CommitOffsets", { group: "billing", commits }));
-  const moved = await asked.stubs.ask(
+  const moved = await asked.peerStubs.ask(
     "GroupService.CommitOffsets",
     { group: "billing", commits },
     { metadata: { "quire-forwarded": "1" } },
   );
   assert.ok(moved.answers.every(({ error }: Message) => fromStatus(error).reason === "NOT_LEADER"));
-  const { answers } = await leader.stubs.ask(
+  const { answers } = await leader.peerStubs.ask(
     "GroupService.CommitOffsets",
     { group: "billing", commits },
     { metadata: { "quire-forwarded": "1" } },

@@ -7,13 +7,13 @@ import { adminService } from "../../src/wire/services.ts";
 const { requestSerialize, requestDeserialize } = adminService.UpdateTopic;
 const change = { partitions: 4, keepOrder: true, fences: [3, 0] };
 
-test("a forwarded growth names keep_order in its mask, which a controller of an earlier release refuses", () => {
+test("a forwarded growth names keep_order in its mask", () => {
   const request = requestDeserialize(requestSerialize(updateTopicMessage("orders", change)));
   assert.deepEqual(request.updateMask?.paths, ["partitions", "keep_order"]);
   assert.deepEqual(parseUpdateTopic(request).change, { ...change, settings: {} });
 });
 
-test("keep_order without its path is refused, because an earlier release would add partitions without order", () => {
+test("keep_order without its path is refused", () => {
   const message = { ...updateTopicMessage("orders", change), updateMask: { paths: ["partitions"] } };
   assert.throws(() => parseUpdateTopic(requestDeserialize(requestSerialize(message))), /lacks keep_order/);
 });

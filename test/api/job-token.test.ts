@@ -3,14 +3,14 @@ import { test } from "node:test";
 import { tokenQueue } from "../../src/api/queues/job-token.ts";
 import type { ClusterView } from "../../src/core/cluster/view.ts";
 
-const clusterIn = (featureLevel: number, heldTokens: string[]) =>
-  tokenQueue({ featureLevel, clusterId: "abcdefghij" } as ClusterView, 1, heldTokens).cluster;
+const clusterIn = (heldTokens: string[]) =>
+  tokenQueue({ clusterId: "abcdefghij" } as ClusterView, 1, heldTokens).cluster;
 
-test("new tokens name the cluster from feature level 11", () => {
-  assert.deepEqual([clusterIn(10, []), clusterIn(11, [])], [undefined, "abcdefgh"]);
+test("new tokens name the cluster", () => {
+  assert.equal(clusterIn([]), "abcdefgh");
 });
 
-test("a worker keeps the form of the tokens that it holds, whichever level its new broker knows", () => {
-  assert.equal(clusterIn(11, ["1.0.7.0"]), undefined);
-  assert.equal(clusterIn(10, ["1.0.7.0.abcdefgh"]), "abcdefgh");
+test("a worker keeps the form of the tokens that it holds", () => {
+  assert.equal(clusterIn(["1.0.7.0"]), undefined);
+  assert.equal(clusterIn(["1.0.7.0.abcdefgh"]), "abcdefgh");
 });

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { createMethodTable } from "../../src/api/method-table.ts";
-import { features } from "../../src/base/feature-level.ts";
 import { enforceQuotas } from "../../src/server/listener/grpc/enforce-quotas.ts";
 import { fromStatus } from "../../src/wire/status.ts";
 import { createQuotas } from "../support/quotas.ts";
@@ -13,7 +12,6 @@ async function start(context: TestContext) {
   const { quotas, ...quotaParts } = createQuotas();
   const edge = await startEdge(context, { steps: [enforceQuotas(quotas, createMethodTable(), () => {})] });
   context.after(() => edge.routing.writer.close());
-  edge.view.featureLevel = features.relay.level;
   edge.view.addTopic("orders", 2);
   edge.admin.answer = () => ({ producerId: 1, epoch: 0, epochs: 1 });
   return {

@@ -197,13 +197,10 @@ export const logTargets: readonly Target[] = [
   entry(
     "steps of queue groups with columns",
     queueSteps.decodeSteps,
-    queueSteps.encodeSteps(
-      [
-        { ...grant, tenants: [1, 2, 2 ** 40] },
-        { kind: "settle", group: 1, lease: 2, ending: "done", results: PackedResults.of([Buffer.of(1), Buffer.of()]) },
-      ],
-      10,
-    ),
+    queueSteps.encodeSteps([
+      { ...grant, tenants: [1, 2, 2 ** 40] },
+      { kind: "settle", group: 1, lease: 2, ending: "done", results: PackedResults.of([Buffer.of(1), Buffer.of()]) },
+    ]),
   ),
   entry(
     "steps of transactions",

@@ -19,11 +19,10 @@ const metadata = Buffer.from(
 );
 const saved = (name: string) =>
   decodeSnapshot(Buffer.from(readFileSync(`test/installed/${name}.txt`, "utf8"), "base64"));
-const { version, sections } = saved("partition-snapshot");
-const installed = [...sections, ...saved("fence-snapshot").sections.slice(1)].filter(
+const installed = [...saved("partition-snapshot"), ...saved("fence-snapshot").slice(1)].filter(
   ({ tag }) => tag === 1 || installedModules.some(({ section }) => section.tag === tag),
 );
-const partition = encodeSnapshot(version, installed);
+const partition = encodeSnapshot(installed);
 
 test("a saved snapshot of the metadata is written again byte for byte", () => {
   const state = new MetadataState(founding(1, 2, 3), installedSections);

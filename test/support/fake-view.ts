@@ -1,5 +1,5 @@
 import type { DiskHealth } from "../../src/base/cluster/disk-health.ts";
-import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../src/base/feature-level.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.ts";
 import { type NodeId, nodeId, type ReplicaSetId, replicaId, replicaSetId, term } from "../../src/base/ids.ts";
 import { MIB } from "../../src/base/limits.ts";
 import { ProtocolSections } from "../../src/core/cluster/metadata/protocol-sections.ts";
@@ -34,7 +34,7 @@ export class FakeView implements ClusterView {
   readonly self: NodeId;
   controller: NodeId | undefined;
   ready = true;
-  featureLevel = OLDEST_FEATURE_LEVEL;
+  featureLevel = NEWEST_FEATURE_LEVEL;
   version = 1;
   readonly access = new FakeAccess();
   readonly #protocols = new ProtocolSections(installedSections);
@@ -120,8 +120,8 @@ export class FakeView implements ClusterView {
     this.changed({ leaders: [partition.replicaSetId] });
   }
 
-  setAddress(id: number, address: string): void {
-    this.#brokers.set(id, brokerAt(id, address));
+  setAddress(id: number, address: string, peerAddress?: string): void {
+    this.#brokers.set(id, { ...brokerAt(id, address), ...(peerAddress && { peerAddress }) });
     this.changed();
   }
 

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.ts";
 import { type DialPipe, Peers } from "../../src/server/routing/peers/peers.ts";
 import { FakeClock } from "./fake-clock.ts";
 import { FakeView } from "./fake-view.ts";
@@ -9,7 +8,7 @@ export const noPipes: DialPipe = () => assert.fail("this broker opens no streams
 /** The `Peers` of a broker that is in charge of everything. */
 export const localPeers = (): Peers =>
   new Peers({
-    view: Object.assign(new FakeView(1), { featureLevel: NEWEST_FEATURE_LEVEL }),
+    view: new FakeView(1),
     clock: new FakeClock(),
     dialPipe: noPipes,
     forwarder: {

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { ownCall } from "../../src/base/call-context.ts";
-import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.ts";
 import { nodeId } from "../../src/base/ids.ts";
 import { defaultQueueSettings } from "../../src/base/queues/queue-settings.ts";
 import type { Destination } from "../../src/server/routing/forwarder.ts";
@@ -20,9 +19,9 @@ type Sender = (request: never) => Promise<unknown>;
 /** The requests of clients always travel as RPCs. */
 const call = { ...ownCall(() => 1_000), caller: { principal: "ann", address: "127.0.0.1:1" } };
 
-/** Remembers how to send each kind, and its feature level. */
+/** Remembers how to send each kind. */
 class RecordingPeers extends Peers {
-  readonly kinds = new Map<string, { readonly featureLevel: number; readonly send: Sender }>();
+  readonly kinds = new Map<string, Sender>();
 
   override define<Request extends object, Answer>(row: PeerCall<Request, Answer>) {
     const ask = super.define(row);
@@ -44,11 +43,8 @@ class RecordingPeers extends Peers {
     return ask;
   }
 
-  #record(
-    { rpc = "operations", kind, feature }: Pick<BrokerCall<never, unknown>, "rpc" | "kind" | "feature">,
-    send: Sender,
-  ): void {
-    this.kinds.set(`${rpc}/${kind}`, { featureLevel: feature.level, send });
+  #record({ rpc = "operations", kind }: Pick<BrokerCall<never, unknown>, "rpc" | "kind">, send: Sender): void {
+    this.kinds.set(`${rpc}/${kind}`, send);
   }
 }
 
@@ -74,7 +70,6 @@ function setUp() {
   const queues = { view: { group: (id: number) => (id === 7 ? group : undefined), groupsOf: () => [group] } };
   const view = {
     ready: true,
-    featureLevel: NEWEST_FEATURE_LEVEL,
     topic: () => ({}),
     producerName: (id: number) => (id === 5 ? "p" : undefined),
   };
@@ -84,8 +79,8 @@ function setUp() {
 }
 
 /**
- * A line of the table is `RPC JSON | destination | reads or writes | feature level | permissions`. Every kind that
- * `define` adds must have one.
+ * A line of the table is `RPC JSON | destination | reads or writes | permissions`. Every kind that `define` adds must
+ * have one.
  */
 export async function checkPeerTable(define: (routing: never) => unknown, table: string): Promise<void> {
   const { sent, peers, routing } = setUp();
@@ -94,13 +89,13 @@ export async function checkPeerTable(define: (routing: never) => unknown, table:
   for (const expected of table.trim().split("\n")) {
     const [, rpc, json = ""] = /^(\w+) (.*?) \|/.exec(expected) ?? assert.fail(expected);
     const { kind, ...request } = JSON.parse(json);
-    const { featureLevel, send } = peers.kinds.get(`${rpc}/${kind}`) ?? assert.fail(`no row has the kind ${kind}`);
+    const send = peers.kinds.get(`${rpc}/${kind}`) ?? assert.fail(`no row has the kind ${kind}`);
     unlisted.delete(`${rpc}/${kind}`);
     await send(request as never);
     const needs = peers
       .needs(rpc as PeerRpc, JSON.parse(json))
       .map(({ operation, resource, name }) => `${operation} ${resource} ${name}`.trim());
-    assert.equal(`${sent.line} | ${sent.route} | ${featureLevel} | ${needs.join(", ") || "none"}`, expected);
+    assert.equal(`${sent.line} | ${sent.route} | ${needs.join(", ") || "none"}`, expected);
   }
   assert.deepEqual([...unlisted], [], "every kind is in the table");
 }

@@ -1,9 +1,7 @@
 import { groupSubscription } from "../../base/connections/subscription-log.ts";
 import { QuireError, toQuireError } from "../../base/errors.ts";
-import { features } from "../../base/feature-level.ts";
 import { limits } from "../../base/limits.ts";
 import { onAbort } from "../../base/on-abort.ts";
-import { requireFeature } from "../../base/refusals.ts";
 import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-stream.ts";
 import { consumeLimits } from "../../server/routing/streams/consume/consume-limits.ts";
 import { GroupConsumer, type StopOptions } from "../../server/routing/streams/consume/group-consumer.ts";
@@ -93,7 +91,6 @@ export class ConsumeStream implements BidiHandler<ConsumeRequest> {
     if (stream.hasEnded) return;
     authorizeStream(stream, toEnter, open, edge);
     checkReady(edge.view);
-    requireFeature(edge.view, features.consume);
     stream.list(groupSubscription(plan.entry.group));
     memory.streams.add(stream);
     const sender = new RecordSender({ ...this.#shared, plan, stream, output, advanced: (at) => consumer.advanced(at) });

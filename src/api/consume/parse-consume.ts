@@ -33,14 +33,14 @@ export interface ConsumePlan extends ConsumerPlan {
   readonly skipsUnreadable: boolean;
 }
 
-/** @throws QuireError INVALID_FIELD, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED */
-export function parseOpen(open: ConsumeOpenMessage, { view, random }: Edge): ConsumePlan {
+/** @throws QuireError INVALID_FIELD, INVALID_NAME */
+export function parseOpen(open: ConsumeOpenMessage, { random }: Edge): ConsumePlan {
   const { progressTimeoutMs, progressTimeoutMsMin, drainTimeoutMs, timeoutMsMax, recordsMax } = consumeLimits;
   const isAnonymous = open.memberId === "";
   if (isAnonymous && open.held.length > 0)
     refuseField("open.held", "is set without member_id", "use the id of the earlier stream");
   const identity = parseMember({ ...open, memberId: isAnonymous ? random.uuid() : open.memberId }, "open");
-  const filter = filterField(open.filter, "open.filter", view.featureLevel);
+  const filter = filterField(open.filter, "open.filter");
   const start = open.start?.position === undefined ? undefined : parseBegin(open.start, "open.start");
   // A partition without a committed offset is read from its first record anyway.
   const begin = start?.kind === "earliest" ? undefined : start;

@@ -83,7 +83,7 @@ export class FollowStream implements StreamHandler {
 
   async #run(request: FollowRequest): Promise<void> {
     const { edge, memory } = this.#shared;
-    const selection = { ...parseFollow(request, edge.view.featureLevel), listing: { group: "" } };
+    const selection = { ...parseFollow(request), listing: { group: "" } };
     const reader = await followTopic(edge, selection, this.#stream.session);
     this.#topicId = reader.topicId;
     for (const [partition, start] of await reader.starts(START_WAIT_MS)) {
@@ -171,8 +171,8 @@ export class FollowStream implements StreamHandler {
 /** In the fields `offsets`, the value that stands for `FollowRequest.start`. */
 const AT_START = -1;
 
-/** @throws QuireError INVALID_FIELD, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED */
-function parseFollow(request: FollowRequest, featureLevel: number): TopicSelection {
+/** @throws QuireError INVALID_FIELD, INVALID_NAME */
+function parseFollow(request: FollowRequest): TopicSelection {
   const topic = topicName(request.topic, "topic");
   count(request.partitions, "partitions", 0, limits.partitionsPerTopic);
   const named = new Set(request.partitions.map((partition, at) => partitionNumber(partition, `partitions[${at}]`)));
@@ -193,7 +193,7 @@ function parseFollow(request: FollowRequest, featureLevel: number): TopicSelecti
     starts,
     from: resumes(request) ? { kind: "earliest" } : start,
     uncommitted: request.uncommitted,
-    filter: filterField(request.filter, "filter", featureLevel),
+    filter: filterField(request.filter, "filter"),
     rack: rackField(request.rack, "rack"),
   };
 }

@@ -6,8 +6,7 @@ import { plural } from "../../base/text/format.ts";
 import { presentTopicIds } from "../../core/cluster/all-topics.ts";
 import { estimateDurationMs } from "../../core/cluster/balance/estimate-duration.ts";
 import { newestTopic } from "../../server/routing/newest-topic.ts";
-import { checkOperationsEnabled } from "../../server/routing/operations/moves.ts";
-import { findTopic } from "../../server/routing/topics.ts";
+import { checkReady, findTopic } from "../../server/routing/topics.ts";
 import { type PreviewGoal, previewMoves } from "../../server/statistics/plans/preview-moves.ts";
 import type { PlanMovesRequest, PlanMovesResponse } from "../../wire/generated/messages.ts";
 import type { Init } from "../../wire/messages/messages.ts";
@@ -24,7 +23,7 @@ export async function planMoves(
   request: PlanMovesRequest,
   context: CallContext,
 ): Promise<Init<PlanMovesResponse>> {
-  checkOperationsEnabled(edge.view);
+  checkReady(edge.view);
   const goal = await goalOf(edge, request, context);
   const topic = goal.kind === "replica-count" ? goal.topic : undefined;
   const bytesPerSecond =

@@ -4,8 +4,7 @@ import type { CallContext } from "../../base/call-context.ts";
 import { checkTopicName } from "../../base/names.ts";
 import { describeBounds, isWithin } from "../../base/topics/number-bounds.ts";
 import { topicBounds } from "../../base/topics/topic-settings.ts";
-import { checkTiersEnabled } from "../../server/routing/operations/store-of.ts";
-import { awaitAttached } from "../../server/routing/topics.ts";
+import { awaitAttached, checkReady } from "../../server/routing/topics.ts";
 import type * as messages from "../../wire/generated/messages.ts";
 import type { Empty, Init } from "../../wire/messages/messages.ts";
 import type { Edge } from "../edge.ts";
@@ -33,7 +32,7 @@ export async function describeStore(
   context: CallContext,
 ): Promise<Init<messages.DescribeStoreResponse>> {
   const afterTopicId = request.afterTopicId && idField(request.afterTopicId, "after_topic_id");
-  checkTiersEnabled(edge.view);
+  checkReady(edge.view);
   return await edge.controllerCalls.describeStore({ afterTopicId }, context);
 }
 
@@ -42,7 +41,7 @@ export async function takeOverStore(
   _request: Empty,
   context: CallContext,
 ): Promise<messages.TakeOverStoreResponse> {
-  checkTiersEnabled(edge.view);
+  checkReady(edge.view);
   return { waitMs: await edge.controllerCalls.takeOverStore({}, context) };
 }
 
@@ -59,7 +58,7 @@ export async function attachTopic(
     ...retentionField(request, "retentionBytes", "retention_bytes"),
   };
   if (name !== "") checkTopicName(name);
-  checkTiersEnabled(edge.view);
+  checkReady(edge.view);
   const result = await edge.controllerCalls.attachTopic(
     { topicId, name, replicasMax, retention, readOnly, validateOnly },
     context,

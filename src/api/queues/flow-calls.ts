@@ -2,10 +2,8 @@
 
 import { checkPermissions } from "../../base/access/check-permissions.ts";
 import type { CallContext } from "../../base/call-context.ts";
-import { features } from "../../base/feature-level.ts";
 import { queueLimits } from "../../base/limits.ts";
 import { flowLimits } from "../../base/queues/flow-link.ts";
-import { requireFeature } from "../../base/refusals.ts";
 import type { TopicPartition } from "../../core/cluster/view.ts";
 import { onTopic } from "../../server/routing/needs.ts";
 import { askFlows, listFlow } from "../../server/routing/queues/flows.ts";
@@ -18,7 +16,6 @@ import { count, integer, offsetField, partitionNumber, topicName } from "../vali
 function partitionOf({ view }: Edge, { topic, partition }: TopicPartition): TopicPartition {
   const at = { topic: topicName(topic, "topic"), partition: partitionNumber(partition, "partition") };
   checkReady(view);
-  requireFeature(view, features.jobFeatures, "flows need");
   return at;
 }
 

@@ -5,7 +5,6 @@ import { resultLimits } from "../../base/queues/job-results.ts";
 import type { EndedState, EndKey, ListedJob } from "../../core/broker/queues/queues-port.ts";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
 import { listNewest } from "../../server/routing/queues/results/list-newest.ts";
-import { checkResultsLevel } from "../../server/routing/queues/results/results-level.ts";
 import type { ListedJobMessage, ListJobsResponse } from "../../wire/generated/messages.ts";
 import type { Init } from "../../wire/messages/messages.ts";
 import type { Edge } from "../edge.ts";
@@ -46,7 +45,6 @@ export async function newestPage(
   { state, search, pageToken }: { readonly state: EndedState; readonly search: JobSearch; readonly pageToken: string },
   context: CallContext,
 ): Promise<Init<ListJobsResponse>> {
-  checkResultsLevel(edge);
   const prefix = `${group.id} newest ${state}`;
   const after = decodePageToken(pageToken, prefix, "group, state and order")?.after.split(" ") ?? [];
   const [timeMs = Number.MAX_SAFE_INTEGER, partition = 0, offset = 0] = after.map((part) =>

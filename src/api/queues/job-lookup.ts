@@ -6,7 +6,6 @@ import { resultLimits } from "../../base/queues/job-results.ts";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
 import { awaitJobs as awaitAny } from "../../server/routing/queues/results/await-jobs.ts";
 import { type Finding, inspectJob, type JobReference } from "../../server/routing/queues/results/find-jobs.ts";
-import { checkResultsLevel } from "../../server/routing/queues/results/results-level.ts";
 import type * as messages from "../../wire/generated/messages.ts";
 import type { Init } from "../../wire/messages/messages.ts";
 import { JOB_STATE_NAMES } from "../../wire/messages/queue-messages.ts";
@@ -23,7 +22,6 @@ export async function getJob(
 ): Promise<Init<messages.GetJobResponse>> {
   const reference = referenceField(required(request.job, "job"), "job");
   const group = await newestQueueNamed(edge, request, context);
-  checkResultsLevel(edge);
   const details = await inspectJob(edge, group, reference, context);
   if (details === null) return {};
   const { job, state, stack, result } = details;
@@ -81,7 +79,6 @@ async function inKeepingQueue(
   find: (group: QueueGroupInfo) => Promise<Finding[]>,
 ): Promise<Finding[]> {
   const known = await queueNamed(edge, name, context);
-  checkResultsLevel(edge);
   try {
     const findings = known.settings.keepFinishedMs ? await find(known) : undefined;
     if (findings?.includes(null) === false) return findings;

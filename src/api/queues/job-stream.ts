@@ -5,8 +5,8 @@ import type { LeaseDelivery, LeasedOffsets, Verdict } from "../../core/broker/qu
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
 import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-stream.ts";
 import { findQueue, findSameQueue } from "../../server/routing/queues/queue-groups.ts";
-import { checkRelayLevel } from "../../server/routing/streams/relay-level.ts";
 import { toWork, type Work, type WorkTaker, work } from "../../server/routing/streams/work.ts";
+import { checkReady } from "../../server/routing/topics.ts";
 import type {
   JobMessage,
   JobVerdictMessage,
@@ -151,7 +151,7 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
     this.concurrency = concurrencyField(open.concurrency, "open.concurrency");
     // A stream that will be refused must not create the group.
     await session.require(toWork(topic, name));
-    checkRelayLevel(edge.view);
+    checkReady(edge.view);
     const context = { ...session, remainingMs: countdown(edge.clock, OPEN_MS) };
     const group = await (open.queueId
       ? findSameQueue(edge, { topic, name, id: open.queueId }, context)

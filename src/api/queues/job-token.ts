@@ -1,4 +1,3 @@
-import { features, supports } from "../../base/feature-level.ts";
 import { LEASES_PER_TERM } from "../../core/broker/queues/state/lease-id.ts";
 import type { ClusterView } from "../../core/cluster/view.ts";
 import { refuseField } from "../validate.ts";
@@ -9,7 +8,7 @@ export interface TokenQueue {
   readonly group: number;
   /**
    * The start of the cluster's id. Every cluster counts its groups and leases from the same numbers, so a token would
-   * otherwise fit a job of the cluster that replaces its own. Absent below feature level 11.
+   * otherwise fit a job of the cluster that replaces its own. See `tokenQueue` for its absence.
    */
   readonly cluster?: string | undefined;
 }
@@ -25,14 +24,11 @@ const CLUSTER_CHARS = 8;
 const TOKEN = /^(\d{1,15})\.(\d{1,4})\.(\d{1,15})\.(\d{1,15})(?:\.([\w-]{1,8}))?$/;
 
 /**
- * Returns the form of new tokens. Workers compare tokens as text, so a worker that holds tokens keeps their form, even
- * if this broker has yet to learn of the raised level.
+ * Returns the form of new tokens. Workers compare tokens as text, so a worker that holds tokens without a cluster's id
+ * keeps that form.
  */
 export function tokenQueue(view: ClusterView, group: number, heldTokens: readonly string[] = []): TokenQueue {
-  const namesCluster =
-    heldTokens.length === 0
-      ? supports(view, features.clusterInTokens)
-      : heldTokens.every((token) => TOKEN.exec(token)?.[5] !== undefined);
+  const namesCluster = heldTokens.every((token) => TOKEN.exec(token)?.[5] !== undefined);
   return { group, cluster: namesCluster ? view.clusterId.slice(0, CLUSTER_CHARS) : undefined };
 }
 

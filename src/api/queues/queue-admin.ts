@@ -2,7 +2,6 @@
 
 import { type CallContext, maySee } from "../../base/call-context.ts";
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { checkQueueNumbers } from "../../base/queues/queue-settings.ts";
 import { prefetchedJobs } from "../../core/broker/queues/prefetched-jobs.ts";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.ts";
@@ -42,7 +41,7 @@ export async function configureQueue(
       name: queueGroupName(request.group, "group"),
       create: request.mustExist ? undefined : request.fromLatest ? "latest" : "earliest",
       settings,
-      ...(request.shareGroup === true && supports(edge.view, features.shareGroups) && { isShare: true }),
+      ...(request.shareGroup === true && { isShare: true }),
       ...(authorship && { by: { authors: parseAuthors(edge, authorship, context), isChosen: !authorship.isImplied } }),
     },
     context,
@@ -94,8 +93,7 @@ export async function deleteQueue(
 ): Promise<Empty> {
   const known = edge.queues.view.groupsOf(topic).find(({ name }) => name === group);
   if (known?.isShare === true) await checkNoConsumers(edge, known, context);
-  if (known?.settings.orderByKey === true && supports(edge.view, features.rocketmq))
-    await checkNoFifoConsumers(edge, known);
+  if (known?.settings.orderByKey === true) await checkNoFifoConsumers(edge, known);
   await routing.changeQueues(
     edge,
     { kind: "delete-queue", topic: topicName(topic, "topic"), name: queueGroupName(group, "group") },

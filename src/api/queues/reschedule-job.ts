@@ -1,8 +1,6 @@
 import type { CallContext } from "../../base/call-context.ts";
-import { features } from "../../base/feature-level.ts";
 import { queueLimits } from "../../base/limits.ts";
 import { CLOCK_TOLERANCE_MS, checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../base/queues/job-options.ts";
-import { requireFeature } from "../../base/refusals.ts";
 import { allAnswered, askPartitions } from "../../server/routing/queues/ask-partitions.ts";
 import { forJobId } from "../../server/routing/queues/results/find-jobs.ts";
 import type { RescheduleJobRequest, RescheduleJobResponse } from "../../wire/generated/messages.ts";
@@ -23,7 +21,6 @@ export async function rescheduleJob(
   const time = { delayMs: request.delayMs, deliverAtMs: request.deliverAtMs };
   checkJobOptions({ ...NO_JOB_OPTIONS, ...time }, edge.time.now().latestMs + CLOCK_TOLERANCE_MS, PROTOCOL_NAMES);
   const group = await newestQueueNamed(edge, request, context);
-  requireFeature(edge.view, features.jobFeatures, "rescheduled jobs need");
   if (group.amqp !== undefined)
     refuseField("group", "serves an AMQP queue, whose messages keep their order", "publish the message again");
   const asked =

@@ -3,7 +3,6 @@
 import { implied } from "../../base/access/access.ts";
 import { type CallContext, maySee } from "../../base/call-context.ts";
 import { QuireError } from "../../base/errors.ts";
-import { features } from "../../base/feature-level.ts";
 import { KIB, limits, queueLimits } from "../../base/limits.ts";
 import { checkScheduleName } from "../../base/names.ts";
 import { checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../base/queues/job-options.ts";
@@ -12,10 +11,9 @@ import {
   AUTHORS_DENIED,
   MISSED_OCCURRENCES,
   SCHEDULE_OVERLAPS,
-  SCHEDULE_RULES,
   type ScheduleHolder,
 } from "../../base/queues/schedule-rules.ts";
-import { metadataBehind, requireFeature } from "../../base/refusals.ts";
+import { metadataBehind } from "../../base/refusals.ts";
 import { queueTime, timeUnknown } from "../../core/broker/queues/queue-services.ts";
 import type { HeldSchedule } from "../../core/broker/queues/queues-port.ts";
 import type { ScheduleInfo, ScheduleSpec } from "../../core/cluster/queue-info.ts";
@@ -38,9 +36,6 @@ export async function setSchedule(
   const nowMs = queueTime(edge);
   if (nowMs === 0) throw timeUnknown();
   checkReady(edge.view);
-  const { featureLevel } = edge.view;
-  if ((schedule.overlap ?? schedule.missed) !== undefined)
-    requireFeature(featureLevel, features.jobFeatures, `${SCHEDULE_RULES} need`);
   const refusal = edge.dataPlane.parts.subscribers?.orderRefusal(
     { topic: schedule.topic, key: request.schedule?.key, nowMs },
     { ...NO_JOB_OPTIONS, priority: request.schedule?.priority ?? 0 },

@@ -1,12 +1,11 @@
 /** The methods of BackupService for Kafka's share groups. */
 
 import { type CallContext, maySee } from "../../base/call-context.ts";
-import { features } from "../../base/feature-level.ts";
 import { limits } from "../../base/limits.ts";
 import { checkQueueGroupName } from "../../base/names.ts";
 import { SHARE_CONFIGS } from "../../base/queues/share-configs.ts";
-import { requireFeature } from "../../base/refusals.ts";
-import { addShareSettings, checkShareLevel, replaceShareSettings } from "../../server/routing/queues/share-settings.ts";
+import { addShareSettings, replaceShareSettings } from "../../server/routing/queues/share-settings.ts";
+import { checkReady } from "../../server/routing/topics.ts";
 import type {
   ListShareConfigsRequest,
   ListShareConfigsResponse,
@@ -24,7 +23,7 @@ export async function listShareConfigs(
   context: CallContext,
 ): Promise<Init<ListShareConfigsResponse>> {
   const after = decodePageToken(pageToken, "")?.after ?? "";
-  checkShareLevel(edge);
+  checkReady(edge.view);
   const { view } = edge.queues;
   const found = view.configuredShareGroups().filter((name) => name > after && maySee(context, "group", name));
   const page = found.sort().slice(0, limits.pageSize);
@@ -54,7 +53,6 @@ export async function restoreShareConfigs(
       refuseField(`configs[${at}].name`, "is unknown", `use ${SHARE_CONFIGS.map((config) => config.name).join(", ")}`);
     return [setting, parse(value) ?? refuseField(`configs[${at}].value`, `is not valid for ${name}`, `use ${allowed}`)];
   });
-  if (replace) requireFeature(edge.view, features.exactCopies, "replaced share configurations need");
   await (replace ? replaceShareSettings : addShareSettings)(edge, group, Object.fromEntries(settings), context);
   return {};
 }

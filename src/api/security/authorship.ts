@@ -10,9 +10,7 @@ import {
 } from "../../base/access/authors.ts";
 import { checkPermissions } from "../../base/access/check-permissions.ts";
 import type { CallContext } from "../../base/call-context.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { KIB } from "../../base/limits.ts";
-import { requireFeature } from "../../base/refusals.ts";
 import { shown } from "../../base/shown.ts";
 import { onCluster } from "../../server/routing/needs.ts";
 import { checkReady } from "../../server/routing/topics.ts";
@@ -67,12 +65,11 @@ export function authorshipField(
  * Returns the authors that a request names. A route gets the permissions of its authors, so naming them needs the same
  * permission as a rule.
  *
- * @throws QuireError PERMISSION_DENIED, FEATURE_LEVEL_UNSUPPORTED, INVALID_FIELD
+ * @throws QuireError PERMISSION_DENIED, INVALID_FIELD
  */
 export function parseAuthors({ view }: Edge, { authors }: Authorship, { permissions }: CallContext): Author[] {
   if (permissions !== undefined) checkPermissions(permissions, [onCluster("alter")]);
   checkReady(view);
-  requireFeature(view, features.exactCopies, "the authors of routes need");
   count(authors, "authorship.authors", 1, AUTHORS_MAX);
   const parsed = authors.map(
     ({ user, credential: given, hasOwnRoles, roles, hasUnknownRoles, isDeleted, formerRules = [] }): Author => {
@@ -85,12 +82,11 @@ export function parseAuthors({ view }: Edge, { authors }: Authorship, { permissi
         ...(credential && { credential }),
         ...(hasOwnRoles && { roles }),
         ...(hasUnknownRoles && { hasUnknownRoles }),
-        ...(isDeleted === true &&
-          supports(view, features.formerAuthors) && {
-            formerRules: formerRules.map((rule) =>
-              ruleField({ ...rule, principal: `user:${user}` }, "authorship.authors.former_rules"),
-            ),
-          }),
+        ...(isDeleted === true && {
+          formerRules: formerRules.map((rule) =>
+            ruleField({ ...rule, principal: `user:${user}` }, "authorship.authors.former_rules"),
+          ),
+        }),
       };
     },
   );

@@ -2,11 +2,13 @@
  * The RPCs that change users and tokens. The controller gets only verifiers and hashes, except for an access key, whose
  * secret every broker needs.
  */
+
 import { assert } from "../../base/assert.ts";
 import type { CallContext } from "../../base/call-context.ts";
 import { accessLimits } from "../../base/limits.ts";
 import type { SetUser } from "../../core/cluster/access-info.ts";
-import { changeAccess, checkUsersEnabled } from "../../server/routing/access.ts";
+import { changeAccess } from "../../server/routing/access.ts";
+import { checkReady } from "../../server/routing/topics.ts";
 import { newAccessKey, newToken } from "../../server/security/logins/api-token.ts";
 import { verifiersFor } from "../../server/security/logins/password-verifiers.ts";
 import type * as messages from "../../wire/generated/messages.ts";
@@ -61,7 +63,7 @@ async function withPassword(
   password: string,
   context: CallContext,
 ): Promise<SetUser> {
-  checkUsersEnabled(view);
+  checkReady(view);
   // The verifiers depend on the present password, which an earlier attempt of this call may just have set through
   // another broker.
   await accessCatchUp.run();

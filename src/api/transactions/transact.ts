@@ -42,7 +42,6 @@ export async function transact(
   const total = checkTopics(request, nowMs);
   if (total + progress.offsets.length + progress.jobs.length === 0)
     refuseField("topics", "is empty, and there is no progress", "add a record, an offset or a job");
-  edge.transactions.checkEnabled();
   for (const ofTopic of request.topics) noteRecords(context, ofTopic);
   return await placingAgain(edge, context, async () => {
     const parts = await partsOf(edge, request, context);

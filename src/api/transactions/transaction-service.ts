@@ -59,7 +59,6 @@ export async function addProgress(
 ): Promise<Init<messages.AddProgressResponse>> {
   const id = parseId(request);
   const parsed = parseProgress(request.progress, 1, edge.view.clusterId);
-  edge.transactions.checkEnabled();
   const refusal = producerIdRefusal(context, id.producerId, edge.view);
   if (refusal !== undefined) throw refusal;
   const outcomes = await progress.addProgress(edge, id, parsed, context);

@@ -4,7 +4,7 @@
 import type { QuireError } from "../errors.ts";
 import { targetOf } from "../topics/companion-topic.ts";
 
-/** `impersonate` is only for a virtual host of AMQP, from feature level 10 on. See also `KAFKA_OPERATIONS`. */
+/** `impersonate` is only for a virtual host of AMQP. See also `KAFKA_OPERATIONS`. */
 export const OPERATIONS = [
   "read",
   "write",
@@ -24,8 +24,8 @@ export const OPERATIONS = [
 export type Operation = (typeof OPERATIONS)[number];
 
 /**
- * The operations that only Kafka's requests need, with their resources. From feature level 11 on. `alter` includes
- * `alter-configs` and `add-partitions`, which is Kafka's ALTER on a topic. No request needs the last three.
+ * The operations that only Kafka's requests need, with their resources. `alter` includes `alter-configs` and
+ * `add-partitions`, which is Kafka's ALTER on a topic. No request needs the last three.
  */
 export const KAFKA_OPERATIONS: Readonly<Partial<Record<Operation | "all", readonly CoreResource[]>>> = {
   "describe-configs": ["topic", "group", "cluster"],
@@ -41,12 +41,10 @@ export const KAFKA_OPERATIONS: Readonly<Partial<Record<Operation | "all", readon
 export const CORE_RESOURCES = ["topic", "group", "producer", "cluster"] as const;
 export type CoreResource = (typeof CORE_RESOURCES)[number];
 
-/** The AMQP objects, from feature level 9 on. scoped-rule-names.ts explains their names. */
+/** The AMQP objects. scoped-rule-names.ts explains their names. */
 export const AMQP_RESOURCES = ["vhost", "exchange", "queue"] as const;
 
-/**
- * `mqtt` covers MQTT topics, from feature level 9 on. Its rules have filters, which security/name-rules.ts evaluates.
- */
+/** `mqtt` covers MQTT topics. Its rules have filters, which security/name-rules.ts evaluates. */
 export const RESOURCES = [...CORE_RESOURCES, ...AMQP_RESOURCES, "mqtt"] as const;
 export type Resource = (typeof RESOURCES)[number];
 

@@ -5,9 +5,9 @@ import type { AccessRule } from "./access.ts";
 /** Stored as JSON. It has the roles of a JWT or a device, because the cluster metadata does not. */
 export interface Author extends Pick<Caller, "credential" | "roles" | "hasUnknownRoles"> {
   readonly user: string;
-  /** Tells a stored user from a later one with its name. From feature level 11 on. */
+  /** Tells a stored user from a later one with its name. Absent in routes from before release 0.5.0. */
   readonly userId?: number;
-  /** The last rules of a user that was deleted before a backup. Only a restore sets them, from feature level 11 on. */
+  /** The last rules of a user that was deleted before a backup. Only a restore sets them. */
   readonly formerRules?: readonly AccessRule[];
 }
 
@@ -67,7 +67,7 @@ export function joinAuthors(known: Authors, added: Authors): Authors {
   return [...added, ...known.filter(({ user }) => added.every((author) => author.user !== user))].slice(0, AUTHORS_MAX);
 }
 
-/** Returns the field for a copy of an object. Objects without authors lack it, as below feature level 10. */
+/** Returns the field for a copy of an object. Objects without authors lack it. */
 export const authorsIn = ({ authors }: Authored): Authored | undefined => authors && { authors };
 
 /** Like `authorsIn`. */

@@ -1,7 +1,7 @@
 /**
  * The principals that name a user only under a condition, as Kafka's ACLs do. `subject:CN=ann,O=Shop` is the user `ann`
  * with a certificate of that subject, and `host:192.0.2.1/PRINCIPAL` is a principal at one address or network. The
- * conditions are part of the text, so a tool of an earlier release cannot drop them and so widen a rule.
+ * conditions are part of the text, so a tool cannot drop them and so widen a rule.
  */
 
 export interface Principal {

@@ -14,7 +14,7 @@ import { murmur2 } from "../algorithms/murmur2.ts";
  */
 export const SERIAL_NUMBERS = 2 ** 31;
 const MARK_MIN = 2 ** 15;
-/** Released clients parse ids of at most 15 digits. */
+/** Clients parse ids of at most 15 digits. */
 const MARKS = Math.floor(10 ** 15 / SERIAL_NUMBERS) - MARK_MIN;
 
 const markOf = (owner: string): number => MARK_MIN + ((murmur2(Buffer.from(owner)) >>> 0) % MARKS);

@@ -1,6 +1,3 @@
-/** The addresses of a broker's listeners, and their form in messages and in the stored metadata. */
-import { features } from "../feature-level.ts";
-
 /** The `host:port` at which clients reach each listener of a broker, by the name of its protocol. */
 export type AddressByProtocol = Readonly<Record<string, string>>;
 
@@ -12,7 +9,7 @@ export interface HasListeners {
   readonly listeners?: AddressByProtocol;
 }
 
-/** Releases before `features.listeners` know only `kafkaAddress`, so the address of Kafka keeps that field. */
+/** The metadata and the links store the address of Kafka in a field of its own. */
 export interface EncodedListeners extends HasListeners {
   readonly kafkaAddress?: string;
 }
@@ -39,14 +36,6 @@ export function decodeListeners<Broker extends EncodedListeners>(
   const { kafkaAddress: _kafkaAddress, listeners: _listeners, ...broker } = encoded;
   return { ...broker, ...hasListeners(listenersIn(encoded)) };
 }
-
-/** Returns the addresses that the metadata stores at this feature level. */
-export const storedListeners = (listeners: AddressByProtocol, featureLevel: number): AddressByProtocol =>
-  Object.fromEntries(
-    Object.entries(listeners).filter(
-      ([name]) => featureLevel >= (name === "kafka" ? features.kafka.level : features.listeners.level),
-    ),
-  );
 
 /** Returns a field for each listener, such as `kafkaAddress`, for logs and for the JSON of `quire dev`. */
 export const addressFields = (listeners: AddressByProtocol = {}): Readonly<Record<string, string>> =>

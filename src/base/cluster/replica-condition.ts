@@ -29,10 +29,7 @@ export const replicaConditions = [
   "down",
   /** The replica set has no leader, or a leader that no quorum confirms. */
   "leaderless",
-  /**
-   * The condition is unknown, for example because a broker did not answer or runs an older release that does not report
-   * it.
-   */
+  /** The condition is unknown, for example because a broker did not answer. */
   "unknown",
 ] as const;
 export type ReplicaCondition = (typeof replicaConditions)[number];

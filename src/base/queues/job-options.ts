@@ -23,11 +23,11 @@ export interface JobOptions {
   readonly jobId: string;
   readonly deduplicateMs: number;
   readonly tenant: string;
-  /** Counts from the time at which the job is accepted or due, and may be 0. From feature level 9 on. */
+  /** Counts from the time at which the job is accepted or due, and may be 0. */
   readonly ttlMs?: number;
-  /** See fine-priority.ts. Ignored below feature level 10. */
+  /** See fine-priority.ts. */
   readonly demotion?: number;
-  /** A value of `IdMode`. This option and the following ones need `features.jobFeatures`. */
+  /** A value of `IdMode`. */
   readonly idMode?: number;
   readonly failuresMax?: number;
   readonly retryDelayMsMin?: number;
@@ -35,7 +35,7 @@ export interface JobOptions {
   readonly flow?: FlowLink | null;
 }
 
-/** Whether the options need `features.jobFeatures`. */
+/** Whether the options have an id mode, retries of their own or a flow. */
 export const hasJobFeatures = ({ idMode, failuresMax, retryDelayMsMin, retryDelayMsMax, flow }: JobOptions): boolean =>
   Boolean(idMode || failuresMax || retryDelayMsMin || retryDelayMsMax || flow);
 
@@ -44,7 +44,7 @@ export const CLOCK_TOLERANCE_MS = 3_600_000;
 
 const FEATURE_NUMBERS_BYTES = 24;
 
-/** Returns an upper bound for the size of the options that need `features.jobFeatures`. */
+/** Returns an upper bound for the size of the options that `hasJobFeatures` looks for. */
 export const jobFeaturesBytes = (options: JobOptions): number =>
   hasJobFeatures(options) ? FEATURE_NUMBERS_BYTES + (options.flow == null ? 0 : flowLinkBytes(options.flow)) : 0;
 

@@ -42,9 +42,7 @@ export interface QueueRules {
    */
   readonly type: QueueType;
   readonly messageTtlMs?: number;
-  /**
-   * Present if messages of a stored queue may have arrived with another TTL. Oldest first. From feature level 10 on.
-   */
+  /** Present if messages of a stored queue may have arrived with another TTL. Oldest first. */
   readonly formerTtls?: readonly FormerTtl[];
   /** The time without a consumer, a get or a declaration after which the queue is deleted. */
   readonly expiresMs?: number;
@@ -71,6 +69,6 @@ export interface ServedQueue extends ScopedName {
   readonly rules: QueueRules;
   /** False if the queue has adopted an existing topic with `x-quire-topic`. */
   readonly ownsTopic: boolean;
-  /** Absent means false. From feature level 10 on. */
+  /** Absent means false. */
   readonly autoDelete?: boolean;
 }

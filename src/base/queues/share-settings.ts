@@ -1,7 +1,4 @@
-/**
- * The settings of a Kafka share group. They belong to a name, because they are set before its queue groups exist. From
- * feature level 9 on.
- */
+/** The settings of a Kafka share group. They belong to a name, because they are set before its queue groups exist. */
 export interface ShareSettings {
   /** Where the group begins in a new topic: `earliest`, `latest` or `by_duration:` with an ISO 8601 duration. */
   readonly start: string;

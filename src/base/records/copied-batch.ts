@@ -25,12 +25,9 @@ export interface CopiedBatch {
 export interface QueuePosition {
   readonly group: string;
   readonly offset: number;
-  /**
-   * The start and the end of each further range of finished jobs, in rising order. Only in writes, from feature level 9
-   * on.
-   */
+  /** The start and the end of each further range of finished jobs, in rising order. Only in writes. */
   readonly finished?: readonly number[];
-  /** Waiting jobs that become dead letters. Like `retried` and `freed` only in writes, from feature level 9 on. */
+  /** Waiting jobs that become dead letters. Like `retried` and `freed` only in writes. */
   readonly held?: readonly HeldDeadLetter[];
   readonly retried?: readonly number[];
   readonly freed?: readonly number[];

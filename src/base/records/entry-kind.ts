@@ -7,7 +7,7 @@ export const EntryKind = {
   configuration: 3,
   /** Changes to the committed offsets and generations of consumer groups. */
   groupOffsets: 4,
-  /** The ends of transactions in a partition, and the offsets and jobs that they hold. From feature level 4 on. */
+  /** The ends of transactions in a partition, and the offsets and jobs that they hold. */
   transaction: 5,
   /** A new log start offset. */
   trim: 6,
@@ -15,36 +15,33 @@ export const EntryKind = {
   command: 7,
   /** The current time for the idempotent producers of a partition, and the ids of producers to forget. */
   producers: 8,
-  /** Changes to the state of queue groups. From feature level 3 on. */
+  /** Changes to the state of queue groups. */
   queueSteps: 9,
-  /** Copies of records that queue groups still need when retention deletes their segment. From feature level 3 on. */
+  /** Copies of records that queue groups still need when retention deletes their segment. */
   carriedRecords: 10,
-  /** Changes to the state of a coordinator of transactions. From feature level 4 on. */
+  /** Changes to the state of a coordinator of transactions. */
   coordinatorSteps: 11,
-  /**
-   * Offsets without records in a partition that is a copy. From feature level 6 on; from level 9 on, it may contain a
-   * hidden batch.
-   */
+  /** Offsets without records in a partition that is a copy. It may contain a hidden batch. */
   gap: 12,
-  /** The topics of which a partition is a copy. From feature level 6 on. */
+  /** The topics of which a partition is a copy. */
   origins: 13,
-  /** The empty entry that begins a pass of compaction, and a segment. From feature level 6 on. */
+  /** The empty entry that begins a pass of compaction, and a segment. */
   compactionBegin: 14,
-  /** A chunk of records that a pass of compaction has kept, or the end of the pass. From feature level 6 on. */
+  /** A chunk of records that a pass of compaction has kept, or the end of the pass. */
   compactionStep: 15,
-  /** Changes to the members and offsets of Kafka's groups. From feature level 7 on. */
+  /** Changes to the members and offsets of Kafka's groups. */
   kafkaGroupSteps: 16,
-  /** Changes to Kafka's transactional ids in a coordinator of transactions. From feature level 7 on. */
+  /** Changes to Kafka's transactional ids in a coordinator of transactions. */
   transactionalIds: 17,
-  /** Changes to the MQTT sessions of a coordinator. From feature level 9 on. */
+  /** Changes to the MQTT sessions of a coordinator. */
   mqttSteps: 18,
-  /** Changes to the retained MQTT messages of a partition. From feature level 9 on. */
+  /** Changes to the retained MQTT messages of a partition. */
   retainedMessages: 19,
-  /** Changes to the half messages of a partition. From feature level 9 on. */
+  /** Changes to the half messages of a partition. */
   halfSteps: 20,
-  /** Changes to what the object store has of a partition. From feature level 9 on. */
+  /** Changes to what the object store has of a partition. */
   tierSteps: 21,
-  /** The end of the keys that a growth moves to new partitions. From feature level 10 on. */
+  /** The end of the keys that a growth moves to new partitions. */
   fence: 22,
 } as const;
 export type EntryKindCode = (typeof EntryKind)[keyof typeof EntryKind];

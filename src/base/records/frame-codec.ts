@@ -25,7 +25,7 @@
  * | 80 | 8 | max timestamp, ms since 1970 |
  * | 88 | 8 | producer id |
  *
- * The header of version 1, the only version that release 0.1.0 knows, ends with:
+ * The header of version 1, which release 0.1.0 wrote, ends with:
  *
  * | at | bytes | field |
  * | --- | --- | --- |

@@ -4,8 +4,8 @@ import { KafkaCompression, kafkaCompressionOf } from "./kafka-batch.ts";
 import { Compression, type RecordBatchHeader, type RecordIndex } from "./record-batch.ts";
 
 /**
- * The version of a frame's layout. Leaders write version 2 from feature level 2 on, because brokers of release 0.1.0
- * can read only version 1.
+ * The version of a frame's layout. Leaders write version 2. Version 1 is in logs from feature level 1, and followers
+ * copy it from there.
  */
 export type FrameVersion = 1 | 2;
 
@@ -16,8 +16,7 @@ export const BodyFormat = {
   /** A serialized `Records` message (records.proto), which may be compressed. */
   quireRecords: 1,
   /**
-   * A whole Kafka record batch (`kafka-batch.ts`), from feature level 7 on. The frame's compression is `none`, because
-   * the batch states its own.
+   * A whole Kafka record batch (`kafka-batch.ts`). The frame's compression is `none`, because the batch states its own.
    */
   kafkaBatch: 2,
 } as const;

@@ -14,8 +14,7 @@ function scopedWords(display: DisplayName | undefined, quote = shellWord): strin
 /**
  * `orders`, or `'new orders' --vhost shop`. For `consume`, and `topic describe`, `topic trim` and `topic update`.
  *
- * The name is always in quotes: the console of an earlier release ignores `--vhost`, and its button would otherwise
- * change the ordinary topic with that name.
+ * The name is always in quotes.
  */
 export const topicWords = ({ topic, display }: Displayed): string =>
   display?.name === topic ? topic : (scopedWords(display, quotedWord) ?? topic);

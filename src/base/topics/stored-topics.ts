@@ -1,6 +1,4 @@
-/**
- * What the data plane, the controller and the routing share about the cluster's object store. From feature level 9 on.
- */
+/** What the data plane, the controller and the routing share about the cluster's object store. */
 
 /** The right of one cluster to change a store. It counts if both the store and the cluster metadata have it. */
 export interface Claim {

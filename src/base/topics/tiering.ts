@@ -1,6 +1,6 @@
 import { QuireError } from "../errors.ts";
 
-/** The settings of a topic for tiered storage. Each is absent unless it was set. From feature level 9 on. */
+/** The settings of a topic for tiered storage. Each is absent unless it was set. */
 export interface TieringSettings {
   /** Whether new entries are uploaded. Uploaded ones stay readable in either case, until retention deletes them. */
   readonly tiered?: boolean;
@@ -32,7 +32,7 @@ export const withActiveTiering = <Settings extends TieringSettings>(
 ): Omit<Settings, keyof TieringSettings> & TieringSettings =>
   settings.tiered === true ? settings : withoutTiering(settings);
 
-/** Whether a request may have failed only because the cluster has no store, or is too old for one. */
+/** Whether a request may have failed only because the cluster has no store. */
 export const isTieringRefused = (settings: TieringSettings | undefined, thrown: unknown): boolean =>
   turnsTieringOn(settings) &&
   thrown instanceof QuireError &&

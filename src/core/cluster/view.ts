@@ -24,8 +24,7 @@ export interface BrokerInfo {
   /** `host:port` for other brokers. */
   readonly peerAddress: string;
   /**
-   * `host:port` for the clients of other protocols. Absent if the broker has no listener that the feature level stores
-   * (`storedListeners`).
+   * `host:port` for the clients of other protocols. Absent if the broker has no listener that the feature level stores.
    */
   readonly listeners?: AddressByProtocol;
   /** Empty if the broker has no rack. */

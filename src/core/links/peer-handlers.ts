@@ -40,7 +40,7 @@ export interface PeerAdmin extends Pick<ClusterAdmin, "registerBroker"> {
 
 /** Reports the statistics of this broker. */
 export interface OwnStatistics {
-  report(after: RowsCursor | null): Promise<BrokerReport>;
+  report(after: RowsCursor): Promise<BrokerReport & { readonly rows: RowsPage }>;
   rows(after: RowsCursor): RowsPage;
   partitions(query: PartitionsQuery): readonly PartitionReport[];
   history(query: HistoryQuery): readonly SubjectValues[];

@@ -8,7 +8,6 @@ export type CloseReason =
   | "too_slow"
   | "idle"
   | "not_ready"
-  | "feature_level"
   | "refused"
   | "internal";
 

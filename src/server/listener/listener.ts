@@ -29,7 +29,6 @@ export interface Listener {
 export interface ListenerPort {
   readonly name: string;
   readonly title: string;
-  readonly featureLevel: number;
   readonly listen: string;
   readonly advertise: string;
   /** The setting of `listen`. Default: `NAME.listen`. */

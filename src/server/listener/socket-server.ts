@@ -31,7 +31,7 @@ export interface SocketServerOptions {
   readonly tls: ((name: string) => PortTls | undefined) | undefined;
   readonly protocolGate?: (name: string) => ProtocolGate;
   readonly proxyGate?: (name: string) => ProxyGate | undefined;
-  readonly view: Pick<ClusterView, "ready" | "featureLevel">;
+  readonly view: Pick<ClusterView, "ready">;
   readonly openSession: OpenSession;
   readonly clock: Clock;
   /** For the periodic checks of all connections. */
@@ -241,7 +241,7 @@ class PortListener implements SocketListener {
 
   #refusal(): ConnectionRefusal | undefined {
     if (this.#turnedAway !== undefined) return new ConnectionRefusal("not_ready", this.#turnedAway.message);
-    return clusterRefusal(this.#options.view, this.#port) ?? this.#open.refusal();
+    return clusterRefusal(this.#options.view) ?? this.#open.refusal();
   }
 
   #forget(connection: ProtocolConnection, why: QuireError): void {

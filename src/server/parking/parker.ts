@@ -1,6 +1,5 @@
 import { groupBy } from "../../base/algorithms/group-by.ts";
 import { countdown, ownCall } from "../../base/call-context.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.ts";
 import type { Counter, Timer } from "../../base/ports.ts";
 import type { LocalDataPlane } from "../../core/broker/data-plane.ts";
@@ -72,7 +71,6 @@ export class Parker {
     this.#parkings = options.metrics.counter("quire_replicas_parked_total", {});
     this.#askToPark = options.peers.defineForBrokers({
       kind: "park",
-      feature: features.parking,
       writes: true,
       needs: brokersOnly,
       answer: ({ proposals }) => proposals.flatMap((proposal) => (this.#parkFollower(proposal) ? proposal.id : [])),
@@ -144,7 +142,7 @@ export class Parker {
 
   #mayPark(): boolean {
     const { view } = this.#options;
-    const isCurrent = view.ready && view.controller !== undefined && supports(view, features.parking);
+    const isCurrent = view.ready && view.controller !== undefined;
     return this.#state === "running" && isCurrent && isFit(view, view.self);
   }
 

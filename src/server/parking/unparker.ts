@@ -1,5 +1,4 @@
 import { countdown, ownCall } from "../../base/call-context.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import type { NodeId, ReplicaSetId } from "../../base/ids.ts";
 import type { Timer } from "../../base/ports.ts";
 import type { OwnLeaderships } from "../../core/cluster/own-leaderships.ts";
@@ -58,7 +57,6 @@ export class Unparker {
     this.#chores = new WorkQueue({ ...pace, concurrency: CHORES_MAX, run: (id) => this.#openForChore(id) });
     this.#askToOpen = peers.defineForBrokers({
       kind: "unpark",
-      feature: features.parking,
       writes: false,
       needs: brokersOnly,
       answer: ({ ids }) => {
@@ -103,8 +101,8 @@ export class Unparker {
   }
 
   #ask(nodeId: NodeId, id: ReplicaSetId): void {
-    const { clock, view } = this.#options;
-    if (this.#asked.has(id) || !supports(view, features.parking)) return;
+    const { clock } = this.#options;
+    if (this.#asked.has(id)) return;
     if (this.#asked.size === 0) clock.after(ASK_AGAIN_MS, () => this.#asked.clear());
     this.#asked.add(id);
     const unsent = this.#unsent.get(nodeId);

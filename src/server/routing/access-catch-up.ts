@@ -1,5 +1,4 @@
 import { type CallContext, countdown } from "../../base/call-context.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import type { Clock } from "../../base/ports.ts";
 import type { AccessAdmin } from "../../core/cluster/access-info.ts";
 import type { ClusterView } from "../../core/cluster/view.ts";
@@ -46,8 +45,6 @@ export class AccessCatchUp {
 
   async #catchUp(): Promise<boolean> {
     const { view, clock, accessAdmin, forwarder } = this.#options;
-    // Below this level there are no users, and the controller may not know the request.
-    if (!supports(view, features.security)) return view.ready;
     const { signal } = new AbortController();
     const context: CallContext = {
       caller: { principal: undefined, address: "" },

@@ -1,12 +1,7 @@
 /** Changes users, rules and quotas through any broker. */
 
-import { checkUserNameAtLevel } from "../../base/access/access-names.ts";
-import { checkRuleNamesAtLevel } from "../../base/access/rule-names.ts";
 import type { CallContext } from "../../base/call-context.ts";
-import { features, supports } from "../../base/feature-level.ts";
-import { featureRefusal, requireFeature } from "../../base/refusals.ts";
 import type { AccessChange, AccessCommand, IdentityView } from "../../core/cluster/access-info.ts";
-import type { ClusterView } from "../../core/cluster/view.ts";
 import { awaitBrokers } from "./await-brokers.ts";
 import { awaitView } from "./await-view.ts";
 import type { Routing } from "./routing.ts";
@@ -14,12 +9,6 @@ import { checkReady } from "./topics.ts";
 
 /** The maximum time that an answer waits for this broker to apply the change. */
 const VISIBLE_MS_MAX = 10_000;
-
-/** @throws QuireError NOT_READY, FEATURE_LEVEL_UNSUPPORTED */
-export function checkUsersEnabled(view: ClusterView): void {
-  checkReady(view);
-  requireFeature(view, features.security);
-}
 
 /**
  * Sends the command to the controller, and waits until the brokers have applied it.
@@ -32,14 +21,7 @@ export async function changeAccess(
   context: CallContext,
 ): Promise<AccessChange> {
   const { view, accessAdmin, forwarder } = routing;
-  checkUsersEnabled(view);
-  if (command.kind === "set-user") checkUserNameAtLevel(command.user, view.featureLevel);
-  if (command.kind === "set-user" && command.notes !== undefined) requireFeature(view, features.userNotes);
-  if (command.kind === "set-quota") checkUserNameAtLevel(command.quota.user, view.featureLevel);
-  if (command.kind === "change-rules") checkRuleNamesAtLevel(command.add, view.featureLevel);
-  if (command.kind === "create-token" && command.secret !== undefined && !supports(view, features.rocketmq)) {
-    throw featureRefusal(features.accessKeys, view.featureLevel);
-  }
+  checkReady(view);
   const change = await forwarder.run(context, {
     to: "controller",
     writes: true,

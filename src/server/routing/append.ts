@@ -1,8 +1,6 @@
 import { partitionOfKey } from "../../base/algorithms/murmur2.ts";
 import type { CallContext } from "../../base/call-context.ts";
-import { features, supports } from "../../base/feature-level.ts";
-import { hasJobFeatures } from "../../base/queues/job-options.ts";
-import { featureRefusal, metadataNotRead, requireFeature, topicNotFound } from "../../base/refusals.ts";
+import { metadataNotRead, topicNotFound } from "../../base/refusals.ts";
 import type { GrownTopic } from "../../base/topics/growth.ts";
 import { openPartitionsOf, routedByFor, routingKeyOf } from "../../base/topics/key-routing.ts";
 import { shownLeader } from "../../core/cluster/shown-leader.ts";
@@ -116,15 +114,7 @@ export async function append(
 ): Promise<WrittenRecords> {
   const { view, dataPlane, transactions, forwarder, forwardedBytes } = routing;
   const { topic, topicId, partition, routedBy, acks, batch, records, isTransactional } = request;
-  const hasJobs = records.some(({ job }) => job != null);
-  // A leader with an older release would ignore the options.
-  if (hasJobs && !supports(view, features.queues))
-    throw view.ready ? featureRefusal(features.queues, view.featureLevel) : metadataNotRead(view.self);
-  if (hasJobs && records.some(({ job }) => job != null && hasJobFeatures(job)))
-    requireFeature(view, features.jobFeatures);
-  // A leader with an older release would make the records visible immediately.
-  if (isTransactional === true) transactions.checkEnabled();
-  const jobs = hasJobs ? jobsOf(records) : undefined;
+  const jobs = records.some(({ job }) => job != null) ? jobsOf(records) : undefined;
   return await forwarder.run<WrittenRecords>(context, {
     to: request,
     writes: true,

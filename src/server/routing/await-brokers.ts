@@ -4,7 +4,6 @@
  */
 
 import { type CallContext, countdown, ownCall } from "../../base/call-context.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { ClusterView } from "../../core/cluster/view.ts";
 import { awaitGroups, awaitView } from "./await-view.ts";
@@ -34,8 +33,6 @@ export async function awaitBrokers(
   versions: Partial<ViewVersions>,
   context: CallContext,
 ): Promise<NodeId[]> {
-  // Below this level there are neither users nor transactions, and a broker may not know the request.
-  if (!supports(view, features.transactions)) return [];
   // The change may have deleted the caller.
   const own = ownCall(countdown(clock, Math.min(BROKER_WAIT_MS_MAX, context.remainingMs() * 0.5)), context.signal);
   const others = view.brokers().flatMap(({ nodeId }) => (nodeId === view.self ? [] : nodeId));

@@ -1,5 +1,4 @@
 import { countdown, ownCall } from "../../base/call-context.ts";
-import { features } from "../../base/feature-level.ts";
 import type {
   Progress,
   ProgressRequest,
@@ -19,7 +18,7 @@ export function defineCompactionCalls(
   { peers, clock }: Pick<Routing, "peers" | "clock">,
   local: Pick<Relatives, "progress" | "successors">,
 ): RelativeCalls {
-  const shared = { feature: features.growth, writes: false, needs: () => [onCluster("alter")] };
+  const shared = { writes: false, needs: () => [onCluster("alter")] };
   const progress = peers.defineForPartitions<ProgressRequest, Progress>({
     kind: "compaction-progress",
     ...shared,

@@ -9,8 +9,7 @@ import {
   placeOf,
   type SelectedConnections,
 } from "../../base/connections/connection-query.ts";
-import { QuireError, toQuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
+import { QuireError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { connectionLimits } from "../../base/limits.ts";
 import { NoAnswerError } from "../../base/no-answer-error.ts";
@@ -31,10 +30,7 @@ export interface ConnectionRouting extends Pick<Routing, "view" | "forwarder"> {
 
 export interface ClusterConnections extends SelectedConnections {
   readonly unreportedBrokers: readonly NodeId[];
-  readonly outdatedBrokers: readonly NodeId[];
 }
-
-type Report = SelectedConnections | "unreported" | "outdated";
 
 /** Asks each broker for its part of a page, and merges the parts. @throws QuireError BROKER_NOT_FOUND, NOT_READY */
 export async function listConnections(
@@ -48,11 +44,10 @@ export async function listConnections(
     remainingMs: () => Math.min(connectionLimits.reportMs, context.remainingMs() * 0.5),
   };
   const reports = await Promise.all(brokers.map((nodeId) => reportOf(routing, nodeId, query, soon)));
-  const parts = reports.filter((report) => typeof report !== "string");
+  const parts = reports.filter((report) => report !== undefined);
   return {
     ...mergeParts(parts, query),
-    unreportedBrokers: brokers.filter((_, at) => reports[at] === "unreported"),
-    outdatedBrokers: brokers.filter((_, at) => reports[at] === "outdated"),
+    unreportedBrokers: brokers.filter((_, at) => reports[at] === undefined),
   };
 }
 
@@ -68,19 +63,18 @@ function selectedBrokers(view: ClusterView, { selection: { id, nodeId } }: Conne
   return all.filter((each) => each === (nodeId ?? each) && each === (ofId ?? each));
 }
 
+/** Returns undefined if the broker does not answer. */
 async function reportOf(
   { view, forwarder, connections }: ConnectionRouting,
   nodeId: NodeId,
   query: ConnectionQuery,
   context: CallContext,
-): Promise<Report> {
+): Promise<SelectedConnections | undefined> {
   if (nodeId === view.self) return connections.list(query);
-  if (isOutdated(view, nodeId)) return "outdated";
-  try {
-    return (await forwarder.broker(nodeId, context)?.listConnections(query)) ?? "unreported";
-  } catch (thrown) {
-    return toQuireError(thrown).reason === "UNSUPPORTED" ? "outdated" : "unreported";
-  }
+  return await forwarder
+    .broker(nodeId, context)
+    ?.listConnections(query)
+    .catch(() => undefined);
 }
 
 /**
@@ -115,8 +109,7 @@ export async function closeConnection(
   if (owner === view.self || context.forwarded) return connections.close(id);
   checkReady(view);
   const nodeId = view.brokers().find((broker) => broker.nodeId === owner)?.nodeId;
-  // A broker of an older release gives its connections no ids.
-  if (nodeId === undefined || isOutdated(view, nodeId)) throw connectionNotFound(id);
+  if (nodeId === undefined) throw connectionNotFound(id);
   const broker = forwarder.broker(nodeId, context);
   if (broker === undefined) throw notConnected(nodeId, id);
   try {
@@ -131,9 +124,6 @@ export async function closeConnection(
     );
   }
 }
-
-const isOutdated = (view: ClusterView, nodeId: NodeId): boolean =>
-  !supports(view.featureLevelOf(nodeId) ?? features.connections.level, features.connections);
 
 const notConnected = (nodeId: NodeId, id: string): QuireError =>
   new QuireError(

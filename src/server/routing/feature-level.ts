@@ -16,8 +16,7 @@ const VISIBLE_MS_MAX = 2_000;
 export async function raiseClusterFeatureLevel(routing: Routing, context: CallContext): Promise<number> {
   const { view, admin, forwarder } = routing;
   const ofController = view.controller === undefined ? undefined : view.featureLevelOf(view.controller);
-  // A controller with an older release does not know the request. This check throws an error that names the brokers to
-  // upgrade.
+  // An older controller would answer with its own level. This check names the brokers to upgrade instead.
   if (ofController !== undefined && ofController < NEWEST_FEATURE_LEVEL)
     checkFeatureLevelSupport(view, NEWEST_FEATURE_LEVEL);
   const level = await forwarder.run(context, {

@@ -8,7 +8,7 @@ export interface FetchedBatch extends OfferedBatch {
   readonly baseOffset: number;
   readonly term: number;
   readonly isKafkaBatch: boolean;
-  /** See `job-expiries.ts`. Only in the sources of MQTT, and not from a leader of release 0.3.0. */
+  /** See `job-expiries.ts`. Only in the sources of MQTT. */
   readonly expiries?: Buffer;
 }
 

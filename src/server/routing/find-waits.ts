@@ -2,7 +2,6 @@
 
 import { type CallContext, ownCall } from "../../base/call-context.ts";
 import { QuireError, toRefusal } from "../../base/errors.ts";
-import { features } from "../../base/feature-level.ts";
 import { ancestorsOf } from "../../base/topics/growth.ts";
 import type { PartitionWait } from "../../base/topics/partition-wait.ts";
 import type { FenceDistance, FenceQuery } from "../../core/broker/data-plane-port.ts";
@@ -19,7 +18,6 @@ export type AskFenceDistances = AskPartitions<FenceQuery, FenceDistance>;
 export const defineFenceDistances = (routing: Routing): AskFenceDistances =>
   routing.peers.defineForPartitions<FenceQuery, FenceDistance>({
     kind: "fence-distances",
-    feature: features.growth,
     writes: false,
     needs: brokersOnly,
     requestsPerCall: () => QUERIES_PER_CALL,

@@ -2,7 +2,6 @@
 
 import type { CallContext } from "../../base/call-context.ts";
 import { QuireError } from "../../base/errors.ts";
-import type { Feature } from "../../base/feature-level.ts";
 import { MIB } from "../../base/limits.ts";
 import { metadataBehind } from "../../base/refusals.ts";
 import { countMachines } from "../../core/cluster/failure-domains.ts";
@@ -23,21 +22,20 @@ export interface InternalTopic {
 /**
  * Resolves when this broker knows the topic.
  *
- * @throws QuireError NOT_READY, FEATURE_LEVEL_UNSUPPORTED, and the errors of creating a topic
+ * @throws QuireError NOT_READY, and the errors of creating a topic
  */
 export type EnsureTopic = (context: CallContext) => Promise<void>;
 
 /** `kind` names the request that asks the controller to create the topic. */
 export function defineInternalTopic(
   routing: Routing,
-  { kind, feature, ...topic }: InternalTopic & { readonly kind: string; readonly feature: Feature },
+  { kind, ...topic }: InternalTopic & { readonly kind: string },
 ): EnsureTopic {
   const { view, peers } = routing;
   const answer = (): Promise<void> => createInternalTopic(routing, topic);
   const create = peers.define({
     kind,
     rpc: "transactions",
-    feature,
     to: "controller",
     writes: false,
     needs: () => [],

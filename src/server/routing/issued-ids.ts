@@ -1,7 +1,6 @@
 /** Lets a broker accept the ids that another broker has just given to a client. */
 
 import { type CallContext, countdown } from "../../base/call-context.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { onAbort } from "../../base/on-abort.ts";
 import { awaitView } from "./await-view.ts";
 import { CATCH_UP_MS_MAX } from "./operations/ask-version.ts";
@@ -25,7 +24,7 @@ async function catchUp(routing: Routing, ids: IssuedIds, context: CallContext): 
   if (context.signal.aborted) return;
   const unwatch = onAbort(context.signal, () => ended.abort(context.signal.reason));
   // The broker that has forwarded a request knows its ids.
-  if (!context.forwarded && supports(routing.view, features.issuedIds)) {
+  if (!context.forwarded) {
     // Without an answer, only the time limit ends the wait.
     const asked = routing.controllerCalls.hasIssued(ids, { ...context, remainingMs, signal }).catch(() => true);
     void asked.then((mayBeIssued) => mayBeIssued || ended.abort());

@@ -3,8 +3,6 @@
 import { groupBy } from "../../base/algorithms/group-by.ts";
 import { sumOf } from "../../base/algorithms/sum-of.ts";
 import type { CallContext } from "../../base/call-context.ts";
-import { toQuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { busiestFirst, SOURCES_MAX } from "../../base/load/busiest.ts";
 import type { ClusterLoad, LoadSource } from "../../base/load/load-source.ts";
@@ -20,33 +18,36 @@ export interface LoadRouting extends Pick<Routing, "view" | "forwarder"> {
   readonly load: LocalLoad;
 }
 
-type Report = readonly LoadSource[] | "unreported" | "outdated";
-
 /** A broker that nobody has asked lately measures for a second, and a busy one needs longer. */
 const REPORT_MS_MAX = 3_000;
 
 /** @throws QuireError NOT_READY */
-export async function clusterLoad(routing: LoadRouting, context: CallContext): Promise<ClusterLoad> {
+export async function clusterLoad(
+  routing: LoadRouting,
+  context: CallContext,
+): Promise<Omit<ClusterLoad, "outdatedBrokers">> {
   const { view } = routing;
   if (!context.forwarded) checkReady(view);
   const brokers = context.forwarded ? [view.self] : view.brokers().map(({ nodeId }) => nodeId);
   const soon = { ...context, remainingMs: () => Math.min(REPORT_MS_MAX, context.remainingMs() * 0.75) };
   const reports = await Promise.all(brokers.map((nodeId) => reportOf(routing, nodeId, soon)));
   return {
-    sources: merge(reports.flatMap((report) => (typeof report === "string" ? [] : report))),
-    unreportedBrokers: brokers.filter((_, at) => reports[at] === "unreported"),
-    outdatedBrokers: brokers.filter((_, at) => reports[at] === "outdated"),
+    sources: merge(reports.flatMap((report) => report ?? [])),
+    unreportedBrokers: brokers.filter((_, at) => reports[at] === undefined),
   };
 }
 
-async function reportOf({ view, forwarder, load }: LoadRouting, nodeId: NodeId, context: CallContext): Promise<Report> {
+/** Returns undefined if the broker does not answer. */
+async function reportOf(
+  { view, forwarder, load }: LoadRouting,
+  nodeId: NodeId,
+  context: CallContext,
+): Promise<readonly LoadSource[] | undefined> {
   if (nodeId === view.self) return await load.report();
-  if (!supports(view.featureLevelOf(nodeId) ?? features.load.level, features.load)) return "outdated";
-  try {
-    return (await forwarder.broker(nodeId, context)?.getLoad()) ?? "unreported";
-  } catch (thrown) {
-    return toQuireError(thrown).reason === "UNSUPPORTED" ? "outdated" : "unreported";
-  }
+  return await forwarder
+    .broker(nodeId, context)
+    ?.getLoad()
+    .catch(() => undefined);
 }
 
 /** Adds up the sources with the same name. A connection with several users is shown with the busiest one. */

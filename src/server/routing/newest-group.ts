@@ -8,8 +8,7 @@ import type { Routing } from "./routing.ts";
 /**
  * Returns a consumer group after this broker's cluster view has caught up with its acknowledged changes. Without this,
  * a request that follows the stop of the last consumer could be refused by a broker that still lists the consumer.
- * Returns the group as the view has it if the controller is unknown or does not answer in time, and below feature
- * level 6.
+ * Returns the group as the view has it if the controller is unknown or does not answer in time.
  *
  * @throws QuireError NOT_READY if the view does not catch up in time
  */

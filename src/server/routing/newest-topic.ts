@@ -1,6 +1,5 @@
 import { type CallContext, countdown } from "../../base/call-context.ts";
 import { QuireError, toQuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { metadataBehind } from "../../base/refusals.ts";
 import type { TopicInfo } from "../../core/cluster/view.ts";
 import { awaitView } from "./await-view.ts";
@@ -19,7 +18,7 @@ export async function newestTopic(routing: Routing, name: string, context: CallC
 
 /**
  * Waits until this broker's cluster view shows the acknowledged changes of a topic's partitions, settings and queue
- * groups. Leaves the view as it is if the controller is unknown or does not answer in time, and below feature level 6.
+ * groups. Leaves the view as it is if the controller is unknown or does not answer in time.
  *
  * @throws QuireError NOT_READY if the view does not catch up in time
  */
@@ -32,14 +31,12 @@ export async function catchUpWithTopic(routing: Routing, name: string, context: 
 }
 
 /**
- * Like `catchUpWithTopic`, but needs the answer of a controller that a quorum has just confirmed. Does nothing below
- * feature level 6.
+ * Like `catchUpWithTopic`, but needs the answer of a controller that a quorum has just confirmed.
  *
  * @throws QuireError NOT_READY
  */
 export async function confirmTopic(routing: Routing, name: string, context: CallContext): Promise<void> {
   const { view, clock } = routing;
-  if (!supports(view, features.operations)) return;
   const remainingMs = countdown(clock, Math.min(CATCH_UP_MS_MAX, context.remainingMs() * 0.5));
   const newest = await routing.controllerCalls
     .topicVersion({ name, confirmed: true }, { ...context, remainingMs })

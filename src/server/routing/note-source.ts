@@ -1,5 +1,4 @@
 import { countdown, ownCall } from "../../base/call-context.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { ANY_SOURCE, sourceMarks } from "../../base/topics/source-topics.ts";
 import type { Routing } from "./routing.ts";
 import { updateTopic } from "./topics.ts";
@@ -18,8 +17,7 @@ const updates = new WeakMap<Routing["view"], Map<string, Promise<unknown>>>();
 export async function noteSource(routing: Routing, topic: string, source: string): Promise<void> {
   const { view, clock } = routing;
   const known = view.access.sources.of(topic);
-  const isKnown = source === topic || known.includes(source) || known.includes(ANY_SOURCE);
-  if (isKnown || !supports(view, features.kafkaConfigs)) return;
+  if (source === topic || known.includes(source) || known.includes(ANY_SOURCE)) return;
   const running = updates.get(view) ?? new Map<string, Promise<unknown>>();
   updates.set(view, running);
   const key = `${topic} ${source}`;

@@ -1,7 +1,6 @@
 import { ownedId, SERIAL_NUMBERS } from "../../base/access/producer-owner.ts";
 import { type CallContext, countdown, ownCall } from "../../base/call-context.ts";
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import { limits } from "../../base/limits.ts";
 import { COORDINATOR_PARTITIONS, coordinatorOf } from "../../base/topics/coordinator-topic.ts";
 import type { ProducerInfo } from "../../core/cluster/view.ts";
@@ -73,15 +72,12 @@ export class ProducerIds {
    * instance.
    */
   initNamed(name: string, context: CallContext): Promise<ProducerInfo> {
-    const { admin, forwarder, view } = this.#routing;
+    const { admin, forwarder } = this.#routing;
     return forwarder.run(context, {
       to: "controller",
       writes: true,
       local: async () => {
-        const instance = await admin.initProducer(
-          name,
-          supports(view, features.producerShares) ? context.caller.principal : undefined,
-        );
+        const instance = await admin.initProducer(name, context.caller.principal);
         await fenceEarlier(this.#routing, instance, context);
         return instance;
       },

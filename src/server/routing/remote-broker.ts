@@ -53,7 +53,6 @@ export interface RemoteBroker {
   initProducer(name: string): Promise<ProducerInfo>;
   reserveProducerIds(count: number): Promise<ProducerInfo>;
   fetch(request: FetchRequest): Promise<FetchedRecords>;
-  /** These two require feature level 6. */
   readCopy(request: CopyRead): Promise<CopyReadResult>;
   writeCopy(request: CopyWrite): Promise<CopyWriteResult>;
   /** Returns one outcome for each query, in the same order. Takes at most `limits.offsetsPerRequest` queries. */
@@ -78,17 +77,17 @@ export interface RemoteBroker {
   /** Sends a request of `Peers`. A new request needs a row there, and no method here. */
   ask(rpc: PeerRpc, request: PeerMessage): Promise<unknown>;
 
-  /** These two are the requests of `AccessAdmin`. They require feature level 5. */
+  /** These two are the requests of `AccessAdmin`. */
   changeAccess(command: AccessCommand): Promise<AccessChange>;
   newestAccessVersion(): Promise<number>;
 
-  /** Resolves when the other broker has these versions, or has waited long enough. Requires feature level 4. */
+  /** Resolves when the other broker has these versions, or has waited long enough. */
   awaitVersions(versions: ViewVersions): Promise<void>;
 
-  /** These two concern the other broker's own clients. It must support feature level 9. */
+  /** These two concern the other broker's own clients. */
   listConnections(query: ConnectionQuery): Promise<SelectedConnections>;
   closeConnection(id: string): Promise<ConnectionDescription>;
-  /** Returns the other broker's own busiest sources. It must support feature level 10. */
+  /** Returns the other broker's own busiest sources. */
   getLoad(): Promise<readonly LoadSource[]>;
 }
 

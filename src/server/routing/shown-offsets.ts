@@ -1,7 +1,6 @@
 import { groupBy } from "../../base/algorithms/group-by.ts";
 import type { CallContext } from "../../base/call-context.ts";
 import { QuireError } from "../../base/errors.ts";
-import { features } from "../../base/feature-level.ts";
 import { limits } from "../../base/limits.ts";
 import type { DataPlane } from "../../core/broker/data-plane-port.ts";
 import type { CommittedOffset, ShownOffsetQuery } from "../../core/broker/group-offsets/group-offsets-port.ts";
@@ -25,7 +24,6 @@ interface OffsetRouting {
 export const defineParkedOffsets = (routing: OffsetRouting): AskParkedOffsets =>
   routing.peers.defineForPartitions<ShownOffsetQuery, ShownOffset | null>({
     kind: "parked-offsets",
-    feature: features.parking,
     writes: false,
     needs: ({ topic }) => [onTopic("describe", topic)],
     requestsPerCall: () => limits.offsetsPerRequest,

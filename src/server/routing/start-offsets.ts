@@ -36,10 +36,9 @@ export class StartOffsets {
 
   /**
    * Commits the missing start offsets of the topics to which the member subscribes (`missingStartOffsets`). Resolves
-   * with true when none is missing. Resolves with false if the group already has members, and one of these conditions
-   * applies: the members have no assignment yet, one of them owns one of the partitions, or the leader of a partition
-   * runs release 0.1.0. May be repeated, because committed offsets are not replaced. The work continues if the member
-   * disconnects, so that the offsets are committed when it enters again.
+   * with true when none is missing. Resolves with false if the group already has members, and they have no assignment
+   * yet, or one of them owns one of the partitions. May be repeated, because committed offsets are not replaced. The
+   * work continues if the member disconnects, so that the offsets are committed when it enters again.
    *
    * @throws QuireError the reason why an offset could not be committed; the member can enter again
    */
@@ -78,8 +77,7 @@ export class StartOffsets {
     );
     for (let from = 0; from < partitions.length; from += PARTITIONS_AT_A_TIME) {
       const refusal = await this.#commit(group, partitions.slice(from, from + PARTITIONS_AT_A_TIME), at, context);
-      // This refusal means that a member already owns the partition, or that the leader runs release 0.1.0, which
-      // accepts start offsets only for groups without members.
+      // This refusal means that a member already owns the partition.
       if (refusal?.reason === "GROUP_NOT_EMPTY") return this.#missing(name, member).marks.length === 0;
       if (refusal !== undefined) throw refusal.retry === "never" ? changedMeanwhile(name, refusal) : refusal;
     }

@@ -1,12 +1,10 @@
 import { checkPermissions } from "../../base/access/check-permissions.ts";
 import type { CallContext } from "../../base/call-context.ts";
 import { QuireError } from "../../base/errors.ts";
-import { type Feature, features, supports } from "../../base/feature-level.ts";
 import type { NodeId, Offset } from "../../base/ids.ts";
-import { featureRefusal, metadataNotRead, topicNotFound } from "../../base/refusals.ts";
+import { metadataNotRead, topicNotFound } from "../../base/refusals.ts";
 import { growthInProgress } from "../../base/topics/growth.ts";
 import { checkSchemasTrim } from "../../base/topics/schemas-topic.ts";
-import { featuresOfSettings } from "../../base/topics/topic-settings.ts";
 import { shownLeader } from "../../core/cluster/shown-leader.ts";
 import type {
   ClusterView,
@@ -46,7 +44,6 @@ export async function createTopic(
   context: CallContext,
 ): Promise<TopicDescription> {
   const { view, admin, forwarder } = routing;
-  checkControllerKnows(view, request.settings);
   const created = await forwarder.run(context, {
     to: "controller",
     writes: true,
@@ -72,8 +69,6 @@ export async function updateTopic(
   context: CallContext,
 ): Promise<TopicDescription> {
   const { view, admin, forwarder } = routing;
-  checkControllerKnows(view, change.settings);
-  if (change.keepOrder === true) requireOfAll(view, features.growth);
   if (context.permissions !== undefined) checkPermissions(context.permissions, toUpdateOwnedTopic(view, name, change));
   const before = view.topic(name);
   const choosesBrokers = (change.placements ?? change.targets) !== undefined;
@@ -194,24 +189,6 @@ export function trim(
 /** @throws QuireError NOT_READY until this broker has read the cluster metadata */
 export function checkReady(view: ClusterView): void {
   if (!view.ready) throw metadataNotRead(view.self);
-}
-
-/**
- * Refuses settings that the feature level lacks. A controller of an earlier release would ignore newer settings.
- * Retention would then delete the records of a compacted topic.
- *
- * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
- */
-function checkControllerKnows(view: ClusterView, settings: TopicRequest["settings"]): void {
-  for (const feature of featuresOfSettings(settings)) requireOfAll(view, feature);
-}
-
-function requireOfAll(view: ClusterView, feature: Feature): void {
-  if (supports(view, feature)) return;
-  checkReady(view);
-  // A cluster view can be behind. If all brokers know the feature, the controller decides.
-  const isKnown = view.brokers().every(({ nodeId }) => supports(view.featureLevelOf(nodeId) ?? 0, feature));
-  if (!isKnown) throw featureRefusal(feature, view.featureLevel);
 }
 
 /**

@@ -4,7 +4,6 @@ import { type Author, type Authors, authorOf } from "../../base/access/authors.t
 import { hasDenials } from "../../base/access/check-permissions.ts";
 import type { Caller } from "../../base/call-context.ts";
 import { QuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import type { Clock, Metrics } from "../../base/ports.ts";
 import type { IdentityView } from "../../core/cluster/access-info.ts";
 import type { ClusterView } from "../../core/cluster/view.ts";
@@ -34,7 +33,7 @@ interface Reported extends Suspension {
 }
 
 interface AuthorRightsOptions {
-  readonly view: Pick<ClusterView, "access" | "featureLevel">;
+  readonly view: Pick<ClusterView, "access">;
   readonly administrators: readonly string[];
   readonly audit: Audit | undefined;
   readonly metrics: Metrics;
@@ -57,7 +56,7 @@ export const rulesOfAuthor = (access: IdentityView, author: Author): RuleLists =
 
 /**
  * Returns a deleted author with the roles and rules that it had last. Undefined if the user exists, or was deleted
- * below `features.formerAuthors`. The denials of such a user are unknown, so its routes stop.
+ * below feature level 11. The denials of such a user are unknown, so its routes stop.
  */
 function asFormer(access: IdentityView, author: Author): Author | undefined {
   if (author.formerRules !== undefined) return author;
@@ -100,9 +99,8 @@ export class AuthorRights {
   authorsFor(caller: Caller): Authors {
     const { view, administrators } = this.#options;
     const author = authorOf(caller);
-    if (author === undefined || administrators.includes(author.user) || !supports(view, features.authors))
-      return undefined;
-    const userId = !supports(view, features.formerAuthors) ? undefined : view.access.user(author.user)?.id;
+    if (author === undefined || administrators.includes(author.user)) return undefined;
+    const userId = view.access.user(author.user)?.id;
     return [userId === undefined ? author : { ...author, userId }];
   }
 

@@ -11,6 +11,7 @@ import type {
   PartitionReport,
   PartitionsQuery,
   RowsCursor,
+RowsPage,
   SecurityReport,
 } from "../../core/links/broker-report.ts";
 import type { StuckClient } from "../observe/stuck-clients.ts";
@@ -109,7 +110,7 @@ export class BrokerReporter {
   }
 
   /** Like `report`, with the first page of the rows after a cursor instead of all topics and queue groups. */
-  async reportAfter(cursor: RowsCursor): Promise<BrokerReport> {
+  async reportAfter(cursor: RowsCursor): Promise<BrokerReport & { readonly rows: RowsPage }> {
     return { ...(await this.report()), topics: [], queues: [], rows: this.#options.rows.page(cursor) };
   }
 

@@ -38,8 +38,8 @@ interface Asked {
   /** Whether the last request failed. Further requests are sent, but nothing waits for them. */
   hasFailed: boolean;
   /**
-   * When the first of the requests ended that got no answer. A broker that starts or runs an older release refuses the
-   * request, and is not silent.
+   * When the first of the requests ended that got no answer. A broker that starts refuses the request, and is not
+   * silent.
    */
   silentSinceMs: number | undefined;
 }

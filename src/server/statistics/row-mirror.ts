@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { QuireError } from "../../base/errors.ts";
 import type { Clock } from "../../base/ports.ts";
 import type { Lane } from "../../base/scheduler/scheduler.ts";
@@ -16,8 +17,7 @@ const PAGES_MAX = 1_000;
 
 /** The requests to one other broker. */
 export interface RowSource {
-  /** A broker that does not know cursors returns its whole report, without `rows`. */
-  report(after: RowsCursor): Promise<BrokerReport>;
+  report(after: RowsCursor): Promise<BrokerReport & { readonly rows: RowsPage }>;
   page(after: RowsCursor): Promise<RowsPage>;
 }
 
@@ -45,7 +45,6 @@ export class RowMirror {
 
   async #read(source: RowSource): Promise<BrokerReport> {
     const { rows, ...report } = await source.report(this.#cursor);
-    if (!rows) return report;
     for (let [page, count] = [rows, 1]; this.#apply(page); count++) {
       if (count === PAGES_MAX) throw new QuireError("NOT_READY", "a broker's statistics change too fast to be read");
       await this.#lane.turn();

@@ -22,7 +22,7 @@ export interface BrokerState {
   readonly isAlive: boolean;
   /** Known also without a report, because the links carry it. Default: `healthy`. */
   readonly diskHealth?: DiskHealth;
-  /** Undefined if the broker did not report, for example because it is down, silent, or runs an older release. */
+  /** Undefined if the broker did not report, for example because it is down or silent. */
   readonly report: BrokerReport | undefined;
   /**
    * The time since which the broker is connected, but does not answer, in milliseconds since 1970. Undefined if it

@@ -8,7 +8,6 @@
 
 import { countdown, ownCall } from "../../base/call-context.ts";
 import { toQuireError } from "../../base/errors.ts";
-import { features, supports } from "../../base/feature-level.ts";
 import type { NodeId, ReplicaSetId } from "../../base/ids.ts";
 import { KIB, MIB } from "../../base/limits.ts";
 import type { Frame } from "../../base/records/frame.ts";
@@ -63,7 +62,6 @@ export class EntryCopies {
     this.#routing = routing;
     this.#ask = routing.peers.defineForBrokers<CopyRequest, CopyAnswer>({
       kind: "copy-entries",
-      feature: features.verification,
       writes: false,
       needs: () => [onCluster("alter")],
       async answer(request) {
@@ -80,8 +78,6 @@ export class EntryCopies {
     const others = new Set([...voters, ...(incoming?.voters ?? []), ...learners].map(({ nodeId }) => nodeId));
     others.delete(view.self);
     if (others.size === 0) return { obstacle: "there is no other replica", droppedThrough: 0 };
-    if (!supports(view, features.verification))
-      return { obstacle: `repairs need feature level ${features.verification.level}`, droppedThrough: 0 };
     const failures: NoCopy[] = [];
     // A broker with a hung disk would use up the time limit of every request.
     const sickness = (nodeId: NodeId): number => Number(view.diskHealthOf(nodeId) !== "healthy");

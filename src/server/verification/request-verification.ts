@@ -3,7 +3,6 @@
 import type { CallContext } from "../../base/call-context.ts";
 import type { RequestedVerification } from "../../base/cluster/verification-status.ts";
 import { QuireError, toQuireError } from "../../base/errors.ts";
-import { features } from "../../base/feature-level.ts";
 import { onCluster } from "../routing/needs.ts";
 import type { Routing } from "../routing/routing.ts";
 import { checkReady } from "../routing/topics.ts";
@@ -11,7 +10,7 @@ import { checkReady } from "../routing/topics.ts";
 /**
  * Asks the given brokers, or all if the list is empty. A broker that does not answer is part of the result.
  *
- * @throws QuireError BROKER_NOT_FOUND, FEATURE_LEVEL_UNSUPPORTED, NOT_READY
+ * @throws QuireError BROKER_NOT_FOUND, NOT_READY
  */
 export type RequestVerification = (
   nodeIds: readonly number[],
@@ -27,7 +26,6 @@ export function defineVerificationRequest(
 ): RequestVerification {
   const ask = peers.defineForBrokers<object, number>({
     kind: "start-verification",
-    feature: features.verification,
     // A repetition at worst causes one more cycle.
     writes: false,
     needs: () => [onCluster("alter")],
@@ -45,7 +43,6 @@ export function defineVerificationRequest(
       asked.map(async (nodeId) => {
         const outcome = await ask(nodeId, {}, soon).catch(toQuireError);
         if (typeof outcome === "number") return { nodeId, cycle: outcome, error: "" };
-        if (outcome.reason === "FEATURE_LEVEL_UNSUPPORTED") throw outcome;
         return { nodeId, cycle: 0, error: outcome.message };
       }),
     );

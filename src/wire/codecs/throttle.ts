@@ -15,10 +15,7 @@ const Header = {
   limit: "quire-throttle-limit",
   delayMs: "quire-throttle-delay-ms",
 } as const;
-/**
- * With this request header, a producer accepts responses without results. Clients of earlier releases were promised at
- * least one result.
- */
+/** With this request header, a producer accepts responses without results. Otherwise each has at least one. */
 const NOTICES_KEY = "quire-throttle-notices";
 
 export function writeThrottle(sink: Sink, tag: number, throttle: Init<Throttle> | null | undefined): void {

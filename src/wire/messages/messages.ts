@@ -62,7 +62,7 @@ export interface RecordBatch {
   readonly crc32: number | undefined;
   readonly body: Buffer;
   readonly isKafkaBatch: boolean;
-  /** Only between brokers, which need no feature level for it because older ones skip the field. See `FetchedBatch`. */
+  /** Only between brokers. See `FetchedBatch`. */
   readonly expiries?: Buffer;
 }
 

@@ -106,8 +106,8 @@ test("without TLS, credentials are refused, and so are new passwords and tokens"
     stubs.ask("SecurityService.SetUser", { name: "bob", password: "bob's secret" }),
   );
   await refusal("ENCRYPTION_REQUIRED", () => stubs.ask("SecurityService.CreateToken", { user: "bob" }));
-  // A request without a secret reaches its handler, on a broker at feature level 1.
-  await refusal("FEATURE_LEVEL_UNSUPPORTED", () => stubs.ask("SecurityService.SetUser", { name: "bob" }));
+  // A request without a secret reaches its handler.
+  await refusal("INVALID_NAME", () => stubs.ask("SecurityService.SetUser", { name: "*" }));
 });
 
 test("a certificate names the caller of a call without the header, until it expires, and a wrong one is never anonymous", async (context) => {

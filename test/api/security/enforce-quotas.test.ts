@@ -53,7 +53,7 @@ test("a quota that is set on an open Produce stream delays its batches, loses no
   );
   assert.ok(
     stream.received.every((response) => response.results.length > 0),
-    "clients of earlier releases expect a result in every response",
+    "a client without the header expects a result in every response",
   );
 });
 

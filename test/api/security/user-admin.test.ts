@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../src/base/feature-level.ts";
 import type { AccessCommand } from "../../../src/core/cluster/access-info.ts";
 import type { CallStep } from "../../../src/server/listener/grpc/active-call.ts";
 import { refusal } from "../../support/refusals.ts";
@@ -13,7 +12,6 @@ const asAlice: CallStep = (call) => {
 test("a user's change of its own password does not undo a reset or a deletion that happens during the call", async (context) => {
   const { view, stubs } = await startEdge(context, { login: asAlice });
   const { access } = view;
-  view.featureLevel = features.security.level;
   const setOwn = (): Promise<unknown> =>
     stubs.ask("SecurityService.SetUser", { name: "alice", password: "her own choice" });
   // The first call creates the user, like an administrator's.

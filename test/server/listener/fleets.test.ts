@@ -43,10 +43,7 @@ async function scene(fleet: Partial<FleetSettings>, limits: Partial<ListenerLimi
     { listen: "fleet", fleet: { connectionsMax: 10_000, anonymousUser: "", ...fleet } },
   ]) {
     await sockets
-      .serve(
-        { ...port, name: port.listen, title: "toy", featureLevel: 1, advertise: "" },
-        { messages: MESSAGES, accept },
-      )
+      .serve({ ...port, name: port.listen, title: "toy", advertise: "" }, { messages: MESSAGES, accept })
       .start();
   }
   const tryConnect = (port: string): ClientSession | undefined => {

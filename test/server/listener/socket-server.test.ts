@@ -16,7 +16,7 @@ async function scene(limits: Partial<ListenerLimits> = {}) {
   const net = new TestNetwork();
   const { fixture, guards } = guardsFixture();
   const { clock, metrics } = fixture;
-  const view = { ready: true, featureLevel: 1 };
+  const view = { ready: true };
   const accepted: AcceptedSocket[] = [];
   /** It never finishes draining. */
   const protocol: SocketProtocol = {
@@ -45,7 +45,7 @@ async function scene(limits: Partial<ListenerLimits> = {}) {
     openSession: (options) => new ClientSession(guards, clock, options),
   });
   const serve = (name: string, port: number) =>
-    sockets.serve({ name, title: name, featureLevel: 1, listen: `server:${port}`, advertise: "" }, protocol);
+    sockets.serve({ name, title: name, listen: `server:${port}`, advertise: "" }, protocol);
   const [one, two] = [serve("one", 1), serve("two", 2)] as const;
   await Promise.all([one.start(), two.start()]);
   return {

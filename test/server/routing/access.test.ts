@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { CallContext } from "../../../src/base/call-context.ts";
-import { features } from "../../../src/base/feature-level.ts";
 import { leaderUnknown } from "../../../src/base/refusals.ts";
 import { holdProcess } from "../../../src/base/system-ports.ts";
 import type { AccessCommand } from "../../../src/core/cluster/access-info.ts";
@@ -20,7 +19,6 @@ const call: CallContext = {
 
 function start(context: TestContext) {
   const { asked, leader, unanswered } = linkBrokers(context);
-  for (const { view } of [asked, leader]) view.featureLevel = features.security.level;
   const notController = async (): Promise<never> => {
     throw leaderUnknown(asked.view.self, "the cluster's metadata");
   };
@@ -69,27 +67,6 @@ test("callers share a request to the controller, but not one that began before t
   assert.equal(answers.length, 2);
   answers[1]?.(0);
   assert.deepEqual(await late, [true, true]);
-});
-
-test("below feature level 9, an access key is refused, because older brokers would drop its secret", async (context) => {
-  const key: AccessCommand = {
-    kind: "create-token",
-    user: "alice",
-    id: "id",
-    hash: "",
-    secret: "secret",
-    description: "",
-    lifetimeMs: 0,
-  };
-  await refusal("FEATURE_LEVEL_UNSUPPORTED", () => changeAccess(start(context).asked.routing, key, call));
-});
-
-test("below feature level 5, a controller of an older release gets no request that it does not know", async (context) => {
-  const { asked, unanswered } = start(context);
-  asked.view.featureLevel = features.transactions.level;
-  unanswered.add("changeAccess").add("newestAccessVersion");
-  await refusal("FEATURE_LEVEL_UNSUPPORTED", () => changeAccess(asked.routing, command, call));
-  assert.equal(await asked.routing.accessCatchUp.run(), true);
 });
 
 test("a change at the controller waits for the other brokers, but not for one that gives no answer", async (context) => {

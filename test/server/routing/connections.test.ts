@@ -144,7 +144,6 @@ test("an administrator can close its own connection, and learns why another one 
 
 /**
  * Brokers with three connections each. Broker 2 returns one connection at a time, like a broker whose answer is full.
- * Broker 3 is outdated.
  */
 function fakeRouting(): ConnectionRouting {
   const clock = new FakeClock();
@@ -172,14 +171,13 @@ function fakeRouting(): ConnectionRouting {
   const view = {
     self: 1,
     ready: true,
-    brokers: () => [1, 2, 3].map((nodeId) => ({ nodeId })),
-    featureLevelOf: (nodeId: number) => (nodeId === 3 ? 8 : 9),
+    brokers: () => [1, 2].map((nodeId) => ({ nodeId })),
   };
   const broker = () => ({ listConnections: async (query: ConnectionQuery) => other?.list({ ...query, countMax: 1 }) });
   return { view, forwarder: { broker }, connections: own } as unknown as ConnectionRouting;
 }
 
-test("a page skips no connection of a broker with a short answer, and names an outdated broker", async () => {
+test("a page skips no connection of a broker with a short answer", async () => {
   const context = ownCall(() => 1_000);
   const page = await listConnections(
     fakeRouting(),
@@ -188,7 +186,7 @@ test("a page skips no connection of a broker with a short answer, and names an o
   );
   assert.deepEqual(
     { ...page, connections: page.connections.map(({ address }) => address) },
-    { connections: ["a", "b"], hasMore: true, total: 6, unreportedBrokers: [], outdatedBrokers: [3] },
+    { connections: ["a", "b"], hasMore: true, total: 6, unreportedBrokers: [] },
   );
   await refusal("CONNECTION_NOT_FOUND", () => closeConnection(fakeRouting(), "3-000000-1", context));
 });

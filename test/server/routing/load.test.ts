@@ -7,20 +7,17 @@ import { clusterLoad, type LoadRouting } from "../../../src/server/routing/load.
 
 const user = (name: string, busy: number): LoadSource => ({ kind: "user", name, busy, operations: 1, waiting: 0.25 });
 
-test("the load of a user is summed over the brokers, and brokers that are old or silent are named", async () => {
+test("the load of a user is summed over the brokers, and silent brokers are named", async () => {
   const others = Array.from({ length: 19 }, (_, at) => user(`other ${at}`, 0.3));
   const answers: Record<number, () => Promise<LoadSource[]>> = {
     2: async () => [user("ada", 0.25), user("bob", 0.1)],
-    3: () => assert.fail("a broker of level 9 is not asked"),
-    4: () => Promise.reject(new QuireError("UNSUPPORTED", "no such method")),
-    5: () => Promise.reject(new QuireError("DEADLINE", "no answer")),
+    3: () => Promise.reject(new QuireError("DEADLINE", "no answer")),
   };
   const routing = {
     view: {
       self: 1,
       ready: true,
-      brokers: () => [1, 2, 3, 4, 5, 6].map((nodeId) => ({ nodeId })),
-      featureLevelOf: (nodeId: number) => (nodeId === 3 ? 9 : 10),
+      brokers: () => [1, 2, 3, 4].map((nodeId) => ({ nodeId })),
     },
     forwarder: { broker: (nodeId: number) => answers[nodeId] && { getLoad: answers[nodeId] } },
     load: { report: async () => [...others, user("ada", 0.25)] },
@@ -32,8 +29,7 @@ test("the load of a user is summed over the brokers, and brokers that are old or
     ),
     {
       sources: [{ ...user("ada", 0.5), operations: 2, waiting: 0.5 }, ...others],
-      unreportedBrokers: [5, 6],
-      outdatedBrokers: [3, 4],
+      unreportedBrokers: [3, 4],
     },
   );
 });

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { ownCall } from "../../../src/base/call-context.ts";
 import { QuireError } from "../../../src/base/errors.ts";
-import { features } from "../../../src/base/feature-level.ts";
 import { offset, replicaSetId } from "../../../src/base/ids.ts";
 import { holdProcess } from "../../../src/base/system-ports.ts";
 import { describeGroup, firstPlace } from "../../../src/server/routing/describe-group.ts";
@@ -24,7 +23,6 @@ const reset = {
 function brokers(testContext: TestContext) {
   const linked = linkBrokers(testContext);
   const { groups } = linked.asked;
-  for (const { view } of [linked.asked, linked.leader]) view.featureLevel = features.operations.level;
   const watchers = new Set(groups.watchers);
   return { ...linked, isWaiting: () => [...groups.watchers].some((watcher) => !watchers.has(watcher)) };
 }

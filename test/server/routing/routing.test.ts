@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ownCall } from "../../../src/base/call-context.ts";
 import { QuireError } from "../../../src/base/errors.ts";
-import { features } from "../../../src/base/feature-level.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
 import { nodeId, offset } from "../../../src/base/ids.ts";
 import { append, partitionRecords } from "../../../src/server/routing/append.ts";
 import { readCopy } from "../../../src/server/routing/copies.ts";
@@ -69,22 +69,20 @@ test("while a group coordinator gives no answer, the state of its groups is unkn
 
 test("a new feature level is answered when the other brokers have it too", async (testContext) => {
   const { asked, leader } = linkBrokers(testContext);
-  leader.admin.answer = () => features.operations.level;
-  leader.view.featureLevel = features.operations.level;
+  leader.admin.answer = () => NEWEST_FEATURE_LEVEL + 1;
+  leader.view.featureLevel += 1;
   const raising = raiseClusterFeatureLevel(leader.routing, context());
   assert.equal(await Promise.race([raising, settle().then(() => "waits")]), "waits");
-  asked.view.featureLevel = features.operations.level;
+  asked.view.featureLevel += 1;
   asked.view.addTopic("wakes-the-watchers");
-  assert.equal(await raising, features.operations.level);
+  assert.equal(await raising, NEWEST_FEATURE_LEVEL + 1);
 });
 
 test("the controller raises the feature level, whichever broker is asked", async (testContext) => {
   const { asked, leader } = linkBrokers(testContext);
   asked.admin.answer = () => Promise.reject(new QuireError("NOT_LEADER", "broker 2 is the controller"));
-  leader.admin.answer = () => 2;
-  leader.view.featureLevel = 2;
-  asked.view.featureLevel = 2;
-  assert.equal(await raiseClusterFeatureLevel(asked.routing, context()), 2);
+  leader.admin.answer = () => NEWEST_FEATURE_LEVEL;
+  assert.equal(await raiseClusterFeatureLevel(asked.routing, context()), NEWEST_FEATURE_LEVEL);
   assert.deepEqual(leader.admin.calls, [["raiseFeatureLevel"]]);
 });
 
@@ -146,7 +144,6 @@ for (const [name, change] of [
 
 test("a read of a copy that has waited long follows its partition to a new leader, and waits there only for the rest of its time", async (testContext) => {
   const { asked, leader, replicas } = linkBrokers(testContext);
-  for (const { view } of [asked, leader]) view.featureLevel = features.operations.level;
   const localRead = testContext.mock.method(asked.dataPlane, "readCopy");
   const longCall = ownCall(() => 60_000);
   const reading = readCopy(

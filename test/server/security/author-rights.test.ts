@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Authors, joinAuthors } from "../../../src/base/access/authors.ts";
-import { features } from "../../../src/base/feature-level.ts";
 import type { AuditEvent } from "../../../src/server/security/audit.ts";
 import { AuthorRights } from "../../../src/server/security/author-rights.ts";
 import { FakeAccess } from "../../support/fake-access.ts";
@@ -11,7 +10,7 @@ import { MemoryMetrics } from "../../support/memory-metrics.ts";
 const WRITE = { operation: "write", resource: "topic", name: "orders" } as const;
 const ADA = { principal: "oidc:ada", credential: "jwt", roles: ["oidc:shop"], address: "" } as const;
 
-function scene(featureLevel = features.authors.level) {
+function scene() {
   const access = new FakeAccess();
   const audited: AuditEvent[] = [];
   const audit = (event: AuditEvent): void => void audited.push(event);
@@ -19,7 +18,7 @@ function scene(featureLevel = features.authors.level) {
     access,
     audited,
     rights: new AuthorRights({
-      view: { access, featureLevel },
+      view: { access },
       administrators: [],
       audit,
       metrics: new MemoryMetrics(),
@@ -27,10 +26,6 @@ function scene(featureLevel = features.authors.level) {
     }),
   };
 }
-
-test("no author is recorded while a broker of an earlier release may be in the cluster", () => {
-  assert.equal(scene(features.authors.level - 1).rights.authorsFor(ADA), undefined);
-});
 
 test("an author keeps the roles of its JWT, and a repeated refusal is audited once", () => {
   const { access, audited, rights } = scene();

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { systemRandom } from "../../../src/base/system-ports.ts";
-import type { BrokerReport, QueueGroupReport, RowsCursor, TopicReport } from "../../../src/core/links/broker-report.ts";
+import type {
+  BrokerReport,
+  QueueGroupReport,
+  RowsCursor,
+  RowsPage,
+  TopicReport,
+} from "../../../src/core/links/broker-report.ts";
 import { peerService } from "../../../src/core/links/peer-service.ts";
 import { RowFeed } from "../../../src/server/statistics/row-feed.ts";
 import { RowMirror } from "../../../src/server/statistics/row-mirror.ts";
@@ -25,7 +31,10 @@ function given(count: number) {
   };
   const read = () => {
     broker.pages = [];
-    return mirror.read({ page, report: async (after) => ({ rows: await page(after) }) as BrokerReport });
+    return mirror.read({
+      page,
+      report: async (after) => ({ rows: await page(after) }) as BrokerReport & { rows: RowsPage },
+    });
   };
   const sizes = async () => (await read()).topics.map(({ topic, logBytes }) => `${topic} ${logBytes}`);
   return { clock, broker, mirror, read, sizes };
@@ -74,10 +83,4 @@ test("the oldest message of an unchanged queue grows older on both brokers", asy
   }
   broker.feed.delete(1);
   assert.equal((await read()).queues.length, 1);
-});
-
-test("a broker that knows no cursors answers with all rows", async () => {
-  const report = async () => ({ topics: [topic(0)], rows: null }) as unknown as BrokerReport;
-  const { topics } = await given(0).mirror.read({ report, page: () => assert.fail() });
-  assert.deepEqual(topics, [topic(0)]);
 });

@@ -72,7 +72,7 @@ export interface DetailsRead {
 
 export interface ExportedDetails {
   readonly details: Buffer;
-  /** A page of its own, because only targets of feature level 10 take it. */
+  /** A page of its own. */
   readonly postponements: Buffer;
   readonly cursor: Buffer;
   readonly hasMore: boolean;

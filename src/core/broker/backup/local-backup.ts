@@ -1,5 +1,4 @@
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { backupLimits } from "../../../base/limits.ts";
 import { COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.ts";
 import type { GroupsView } from "../../cluster/group-info.ts";
@@ -80,9 +79,7 @@ export class LocalBackup implements Backup {
       hasCarriedRecords: isNeeded({ from: 0, to: startOffset }),
       hasHiddenJobs:
         findState(replica, ChunkDirectory)?.chunks.some((chunk) => chunk.hiddenBytes > 0 && isNeeded(chunk)) === true,
-      ...(supports(this.#options.view, features.jobFeatures) && {
-        hasJobDetails: hasJobs && hasJobDetails(this.#options.queues.led(at)),
-      }),
+      hasJobDetails: hasJobs && hasJobDetails(this.#options.queues.led(at)),
     };
   }
 

@@ -30,9 +30,9 @@ export interface Fragment {
   /** Whether compaction has removed the records for consumers, and keeps them only for queue groups. */
   readonly isHidden: boolean;
   /**
-   * Whether the body is a whole Kafka batch; from feature level 7 on. A pass converts such a batch, so that fragments
-   * have one format and no 61-byte header. A chunk has one only if it is malformed, because a malformed batch of either
-   * format stays unchanged.
+   * Whether the body is a whole Kafka batch. A pass converts such a batch, so that fragments have one format and no
+   * 61-byte header. A chunk has one only if it is malformed, because a malformed batch of either format stays
+   * unchanged.
    */
   readonly isKafkaBatch?: boolean;
   readonly recordIndex: Buffer | undefined;

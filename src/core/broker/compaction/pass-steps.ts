@@ -39,7 +39,7 @@ export interface EndStep {
   readonly hasTombstones: boolean;
   /** Whether the pass has left records to the next one, because its memory for keys was full. */
   readonly isPartial: boolean;
-  /** Only in an ancestor, and so from feature level 10 on. */
+  /** Only in an ancestor. */
   readonly passed?: PassedStep | undefined;
 }
 

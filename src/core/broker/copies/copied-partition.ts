@@ -1,7 +1,4 @@
 import { QuireError } from "../../../base/errors.ts";
-import { features } from "../../../base/feature-level.ts";
-import { requireFeature } from "../../../base/refusals.ts";
-import type { ClusterView } from "../../cluster/view.ts";
 import type { Replica } from "../../replica/replica-ports.ts";
 import type { ServedPartitions } from "../partition/served-partitions.ts";
 import type { CopyTarget } from "./copies-port.ts";
@@ -9,13 +6,9 @@ import type { CopyTarget } from "./copies-port.ts";
 /**
  * Returns the replica for a request of a copy.
  *
- * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, TOPIC_NOT_FOUND for another id, and as `serving`
+ * @throws QuireError TOPIC_NOT_FOUND for another id, and as `serving`
  */
-export function copiedPartition(
-  { partitions, view }: { readonly partitions: ServedPartitions; readonly view: ClusterView },
-  at: CopyTarget,
-): Replica {
-  if (view.ready) requireFeature(view, features.copies);
+export function copiedPartition({ partitions }: { readonly partitions: ServedPartitions }, at: CopyTarget): Replica {
   const { topic, replica } = partitions.serving(at);
   if (at.topicId === "" || at.topicId === topic.topicId) return replica;
   throw new QuireError(

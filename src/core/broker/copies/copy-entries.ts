@@ -8,21 +8,17 @@
 
 import { crc32 } from "../../../base/algorithms/crc32.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { features } from "../../../base/feature-level.ts";
 import { offset } from "../../../base/ids.ts";
 import { limits, queueLimits } from "../../../base/limits.ts";
-import { storesDemotions } from "../../../base/queues/fine-priority.ts";
 import { checkCopiedLink } from "../../../base/queues/flow-link.ts";
 import { QUEUE_NUMBERS } from "../../../base/queues/queue-setting-rows.ts";
 import { batchEnd, type CopiedBatch } from "../../../base/records/copied-batch.ts";
 import { EntryKind } from "../../../base/records/entry-kind.ts";
 import { BodyFormat } from "../../../base/records/frame.ts";
 import type { RecordBatchHeader, RecordIndex } from "../../../base/records/record-batch.ts";
-import { requireFeature } from "../../../base/refusals.ts";
 import { ancestorsOf } from "../../../base/topics/growth.ts";
 import type { ClusterView, TopicPartition } from "../../cluster/view.ts";
 import type { Proposal, Replica } from "../../replica/replica-ports.ts";
-import { usesJobFeatures } from "../formats/copied-jobs.ts";
 import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../formats/job-index.ts";
 import { encodeTrimEntry } from "../formats/trim-entry.ts";
 import { findState } from "../partition/partition-state.ts";
@@ -47,7 +43,7 @@ const WIDE_GAPS_MAX = 100_000;
 /**
  * Returns the entries for a partition that ends at `end`: the batches, and a gap wherever offsets are left out.
  *
- * @throws QuireError as `checkBatch`; INVALID_FIELD for the options of jobs; QUOTA_EXCEEDED, FEATURE_LEVEL_UNSUPPORTED
+ * @throws QuireError as `checkBatch`; INVALID_FIELD for the options of jobs; QUOTA_EXCEEDED
  */
 export function copyEntries(
   request: CopyWrite,
@@ -133,10 +129,8 @@ export function recordIndexOf(
   const ancestors = ancestorsOf(view.topic(request.topic) ?? {}, request.partition);
   const given = checkedJobs(batch)
     .map((job) => (job.replacesInherited && ancestors.length === 0 ? { ...job, replacesInherited: undefined } : job))
-    .map((job) => (job.idMode ? { ...job, skippedBy: undefined, rivals: undefined } : job))
-    .map((job) => (job.demotion && !storesDemotions(view) ? { ...job, demotion: undefined } : job));
+    .map((job) => (job.idMode ? { ...job, skippedBy: undefined, rivals: undefined } : job));
   if (given.length === 0) return undefined;
-  if (given.some(usesJobFeatures)) requireFeature(view, features.jobFeatures);
   const state = findState(replica, QueueState);
   if (
     (state?.marks.offsets.size ?? 0) - (state?.flowEntries.backloggedJobs ?? 0) >= queueLimits.marksPerPartition &&

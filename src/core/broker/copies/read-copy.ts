@@ -41,7 +41,7 @@ export async function readCopy(
   request: CopyRead,
   signal: AbortSignal,
 ): Promise<CopyReadResult> {
-  const served = (): Replica => copiedPartition({ view: options.view, partitions: options.fetch.partitions }, request);
+  const served = (): Replica => copiedPartition(options.fetch, request);
   const { from, fetched } = await fetchRetained(options, served, request, signal);
   // The topic may have been replaced during the wait.
   const replica = served();

@@ -1,5 +1,4 @@
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { logIndex, offset, term } from "../../../base/ids.ts";
 import { limits } from "../../../base/limits.ts";
 import { RESTORE_ORIGIN_PREFIX } from "../../../base/records/copied-batch.ts";
@@ -65,7 +64,7 @@ export async function writeCopy(
   const copies =
     expectedEndOffset === undefined ? [] : copyEntries(request, replica, end, { batchBytesMax, view: options.view });
   const entries = [
-    ...(copies.length > 0 ? backlogEntries(options, request, replica) : []),
+    ...(copies.length > 0 ? backlogEntries(request, replica) : []),
     ...copies,
     ...queuePositionEntries(replica, options.queues.view.groupsOf(request.topic), request.queuePositions),
   ];
@@ -82,9 +81,8 @@ export async function writeCopy(
 }
 
 /** A mirror needs no backlog of flows, because it imports every job that its source still needs. */
-function backlogEntries({ view }: WriteCopyOptions, { batches }: CopyWrite, replica: Replica): Proposal[] {
-  if (!supports(view, features.wholeFlows) || findState(replica, QueueState)?.flowEntries.backlog !== undefined)
-    return [];
+function backlogEntries({ batches }: CopyWrite, replica: Replica): Proposal[] {
+  if (findState(replica, QueueState)?.flowEntries.backlog !== undefined) return [];
   const isRestore = findState(replica, CopyState)?.origins[0]?.startsWith(RESTORE_ORIGIN_PREFIX) === true;
   return isRestore && batches.some(({ jobs }) => jobs.length > 0)
     ? [{ kind: EntryKind.queueSteps, body: encodeSteps([{ kind: "flow-backlog" }]) }]

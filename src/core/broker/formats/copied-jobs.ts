@@ -1,13 +1,10 @@
-/**
- * What backups and mirrors must know about the record index of a batch. They cannot leave it to the target, because an
- * older broker misreads newer fields.
- */
+/** What backups and mirrors must know about the record index of a batch. */
 import { QuireError } from "../../../base/errors.ts";
 import { type RenameTopic, renamedLink } from "../../../base/queues/flow-link.ts";
 import type { CopiedBatch } from "../../../base/records/copied-batch.ts";
 import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "./job-index.ts";
 
-/** Whether the job needs `features.jobFeatures`. */
+/** Whether the job has an id mode, retries of its own or a flow. */
 export const usesJobFeatures = ({ idMode, retries, flow }: IndexedJob): boolean => Boolean(idMode || retries || flow);
 
 /** @throws QuireError UNSUPPORTED for the index of a newer release */

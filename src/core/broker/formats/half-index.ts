@@ -1,7 +1,4 @@
-/**
- * The record index of the batch that commits a half message: the byte 3, then the transaction id. From feature level 9
- * on.
- */
+/** The record index of the batch that commits a half message: the byte 3, then the transaction id. */
 import { crc32 } from "../../../base/algorithms/crc32.ts";
 import type { Frame } from "../../../base/records/frame.ts";
 import type { RecordIndex } from "../../../base/records/record-batch.ts";

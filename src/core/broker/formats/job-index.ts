@@ -30,7 +30,7 @@ export interface IndexedJob {
   readonly uniqueUntilMs: number;
   /** Whether queue groups skip the record, because an earlier one has its job id. */
   readonly isDuplicate: boolean;
-  /** A value of `IdMode`. This field and the following ones exist from feature level 9 on. */
+  /** A value of `IdMode`. */
   readonly idMode?: number | undefined;
   /** 0 stands for the setting of the group. */
   readonly retries?:
@@ -46,11 +46,11 @@ export interface IndexedJob {
    * of them is an unfinished job.
    */
   readonly rivals?: readonly number[] | undefined;
-  /** The jobs of ancestors that this one replaces: a partition and an offset for each. From feature level 10 on. */
+  /** The jobs of ancestors that this one replaces: a partition and an offset for each. */
   readonly replacesInherited?: readonly number[] | undefined;
   /** 20 further bits of a hash of the tenant. */
   readonly tenantCheck?: number | undefined;
-  /** See fine-priority.ts. From feature level 10 on. */
+  /** See fine-priority.ts. */
   readonly demotion?: number | undefined;
 }
 
@@ -72,11 +72,9 @@ export interface JobIndex {
 
 const VERSION = 1;
 const PRIORITY = 15;
-/**
- * `tenantCheck` is stored above the flags. Earlier releases ignore it there, so such jobs can still be copied to them.
- */
+/** `tenantCheck` is stored above the flags. */
 const TENANT_CHECK_UNIT = 2 ** 22;
-/** `demotion` takes the five bits below it, which earlier releases ignore too. */
+/** `demotion` takes the five bits below it. */
 const DEMOTION_SHIFT = 17;
 const Flag = {
   due: 16,
@@ -96,7 +94,7 @@ const UNIQUE_LISTS = [
   ["skippedBy", 32_768],
   ["rivals", 65_536],
 ] as const;
-/** `replacesInherited` has the flag of `rivals`, so earlier releases can read it, and drop it from a copy. */
+/** `replacesInherited` has the flag of `rivals`. */
 const REPLACE_LISTS = [
   ["replaces", 16_384],
   ["skippedBy", 32_768],

@@ -3,8 +3,8 @@
  * (`broker/merge/README.md`).
  *
  * The first byte is 2, where the index of jobs has 1. Each part then has its producer id (int64), epoch, base sequence
- * and record count (int32), little-endian. If a part has job options, the first byte is 4 (feature level 9). The length
- * of an index of jobs for the whole batch (uint32) and that index then precede the parts.
+ * and record count (int32), little-endian. If a part has job options, the first byte is 4. The length of an index of
+ * jobs for the whole batch (uint32) and that index then precede the parts.
  */
 
 import { crc32 } from "../../../base/algorithms/crc32.ts";

@@ -1,22 +1,16 @@
 import { murmur2 } from "../../../base/algorithms/murmur2.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import type { GroupInfo } from "../../cluster/group-info.ts";
 import { type HealthView, isAvoided, isFit } from "../../cluster/is-avoided.ts";
-import type { BrokerInfo, ClusterView } from "../../cluster/view.ts";
-
-export type CoordinatorView = HealthView & Pick<ClusterView, "featureLevelOf">;
+import type { ClusterView } from "../../cluster/view.ts";
 
 /**
  * A broker with a hung or failing disk stops following the metadata, so its groups move like those of a dead one. So do
- * the groups at the end of a broken link, because the other end could not relay its members there. A broker of a
- * release before 0.5.0 knows neither reason, and would send the members back.
+ * the groups at the end of a broken link, because the other end could not relay its members there.
  */
-export function mayCoordinate(view: CoordinatorView, id: NodeId): boolean {
+export function mayCoordinate(view: HealthView, id: NodeId): boolean {
   if (!view.isAlive(id)) return false;
-  const isOlder = ({ nodeId }: BrokerInfo): boolean =>
-    !supports(view.featureLevelOf(nodeId) ?? Infinity, features.diskHealth);
-  if (isFit(view, id) || view.brokers().some(isOlder)) return true;
+  if (isFit(view, id)) return true;
   if (isAvoided(view, id)) return false;
   return view.linkHealthOf(id) === "intact" || !view.brokers().some(({ nodeId }) => isFit(view, nodeId));
 }

@@ -1,6 +1,7 @@
 import type { GroupInfo, GroupMemberInfo } from "../../cluster/group-info.ts";
+import type { HealthView } from "../../cluster/is-avoided.ts";
 import type { ClusterView } from "../../cluster/view.ts";
-import { type CoordinatorView, mayCoordinate } from "./choose-coordinator.ts";
+import { mayCoordinate } from "./choose-coordinator.ts";
 
 /**
  * Whether the view has a newer state of a group than `known`. If the group is missing from the view, either it was
@@ -27,7 +28,7 @@ export function isNewer(
 export const isOthers = (
   { coordinator }: GroupInfo,
   before: GroupInfo | undefined,
-  view: CoordinatorView & Pick<ClusterView, "self">,
+  view: HealthView & Pick<ClusterView, "self">,
 ): boolean =>
   coordinator !== view.self &&
   (mayCoordinate(view, coordinator) || (before !== undefined && before.coordinator !== coordinator));

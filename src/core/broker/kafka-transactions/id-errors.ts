@@ -38,8 +38,7 @@ export function idRefusal(refusal: IdRefusal, transactionalId: string): QuireErr
       const { transactionalIdsPerCoordinator: ids, participants } = transactionLimits;
       const message =
         `${name} exceeds the limit of ${ids} ids in use for each coordinator, ` +
-        `or of ${participants} partitions in a transaction; use fewer, ` +
-        `and run "quire cluster upgrade" if the cluster is not at its newest feature level`;
+        `or of ${participants} partitions in a transaction; use fewer`;
       return new QuireError("QUOTA_EXCEEDED", message, { details: { limit: ids } });
     }
     default:

@@ -30,8 +30,8 @@ export interface NewInstance {
 
 export type IdStep =
   /**
-   * With `isFair`, from feature level 9 on, a full coordinator keeps room for every user, and a producer id without an
-   * owner is replaced. With `isRoomy`, from level 11 on, it keeps more ids, and forgets those of a single use first.
+   * With `isFair`, a full coordinator keeps room for every user, and a producer id without an owner is replaced. With
+   * `isRoomy`, it keeps more ids, and forgets those of a single use first. Steps of earlier releases lack them.
    */
   | ({ readonly kind: "init"; readonly isFair?: true | undefined; readonly isRoomy?: true | undefined } & NewInstance)
   /** Begins a transaction unless one is open, and adds participants to it. */
@@ -42,8 +42,8 @@ export type IdStep =
    */
   | ({ readonly kind: "end"; readonly commit: boolean; readonly epochMax: number } & KafkaProducer)
   /**
-   * The decision of a producer that gets a new epoch with it, from feature level 11 on. The epoch therefore names the
-   * transaction. `spareId` is needed when the epochs have run out.
+   * The decision of a producer that gets a new epoch with it. The epoch therefore names the transaction. `spareId` is
+   * needed when the epochs have run out.
    */
   | ({ readonly kind: "end-epoch"; readonly commit: boolean; readonly spareId?: number | undefined } & KafkaProducer)
   /** Aborts a transaction without its producer: after its timeout, for an operator, or because it was never begun. */

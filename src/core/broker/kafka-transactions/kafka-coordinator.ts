@@ -1,8 +1,6 @@
 import { assert } from "../../../base/assert.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { EntryKind } from "../../../base/records/entry-kind.ts";
-import { metadataBehind } from "../../../base/refusals.ts";
 import { type TransactionId, transactionName } from "../../../base/transaction-id.ts";
 import type { TopicPartition } from "../../cluster/view.ts";
 import type { Leadership, Replica } from "../../replica/replica-ports.ts";
@@ -76,9 +74,7 @@ export class KafkaCoordinator {
    * @throws QuireError PRODUCER_FENCED, CONFLICT, QUOTA_EXCEEDED
    */
   async init(instance: NewInstance): Promise<KafkaInstance> {
-    const isFair = supports(this.#services.view, features.producerShares) || undefined;
-    const isRoomy = supports(this.#services.view, features.manyTransactionalIds) || undefined;
-    const result = await this.#request({ kind: "init", ...instance, isFair, isRoomy });
+    const result = await this.#request({ kind: "init", ...instance, isFair: true, isRoomy: true });
     assert(typeof result === "object", "an accepted init step returns the instance");
     if (result.hasDecided) this.#count("aborted");
     await this.#untilDelivered(instance.transactionalId);
@@ -115,9 +111,6 @@ export class KafkaCoordinator {
    * @throws QuireError as `idRefusal`, NOT_READY
    */
   async endEpoch(producer: KafkaProducer, commit: boolean, takeId: () => Promise<number>): Promise<KafkaInstance> {
-    const { view } = this.#services;
-    // Clients learn of this request from brokers that know the feature level.
-    if (!supports(view, features.transactionEpochs)) throw metadataBehind(view.self, this.#host.at.topic);
     const known = this.#state.all.get(producer.transactionalId);
     const spareId = known !== undefined && needsNewId(known) ? await takeId() : undefined;
     const result = await this.#decide({ kind: "end-epoch", ...producer, commit, spareId });

@@ -1,4 +1,3 @@
-import { features } from "../../../base/feature-level.ts";
 import { limits } from "../../../base/limits.ts";
 import {
   KafkaAttribute,
@@ -43,18 +42,12 @@ export class Part implements EncodedBatch {
    * Returns undefined for a batch that needs an entry of its own. That includes the batches of transactions, because a
    * frame names only one.
    */
-  static of(request: PreparedRequest, batch: RecordBatchHeader, featureLevel: number): Part | undefined {
+  static of(request: PreparedRequest, batch: RecordBatchHeader): Part | undefined {
     const { jobs, isTransactional, onStampUsed } = request;
     const { body, kafka } = request.batch;
     if (isTransactional === true || Math.max(body.length, batch.uncompressedBytes) > limits.mergedPartBytes)
       return undefined;
-    const isPlain =
-      kafka === undefined && batch.compression === Compression.none && jobs === undefined && onStampUsed === undefined;
-    if (
-      featureLevel < (isPlain ? features.mergedBatches.level : features.mergedKinds.level) ||
-      (jobs?.length ?? 0) > limits.mergedPartJobs
-    )
-      return undefined;
+    if ((jobs?.length ?? 0) > limits.mergedPartJobs) return undefined;
     // Any other attribute would be lost, and gives a number without a name.
     const stamp = onStampUsed === undefined ? 0 : KafkaAttribute.logAppendTime;
     const codec = kafka === undefined ? QUIRE_CODECS[batch.compression] : KAFKA_CODECS[kafkaAttributesOf(body) ^ stamp];

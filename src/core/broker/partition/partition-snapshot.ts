@@ -6,12 +6,11 @@
  * | 1 | tag u8, content length u32 |
  * | 2 | tag u16, section version u16, content length u32 |
  *
- * Release 0.1.0 knows only version 1.
+ * Brokers write version 2. Version 1 is in the data folders of release 0.1.0, and later releases up to 0.5.0 wrote it
+ * for partitions without a frame of version 2.
  */
 import { assert } from "../../../base/assert.ts";
 import { QuireError } from "../../../base/errors.ts";
-
-export type SnapshotVersion = 1 | 2;
 
 export interface SnapshotSection<Content = Buffer> {
   readonly tag: number;
@@ -20,23 +19,16 @@ export interface SnapshotSection<Content = Buffer> {
   readonly content: Content;
 }
 
+const VERSION = 2;
 const HEAD_BYTES = { 1: 5, 2: 8 } as const;
 
 /** The content of a section may be given in parts. */
-export function encodeSnapshot(
-  version: SnapshotVersion,
-  sections: readonly SnapshotSection<Buffer | Buffer[]>[],
-): Buffer {
-  const pieces: Buffer[] = [Buffer.from([version])];
+export function encodeSnapshot(sections: readonly SnapshotSection<Buffer | Buffer[]>[]): Buffer {
+  const pieces: Buffer[] = [Buffer.from([VERSION])];
   for (const section of sections) {
-    const head = Buffer.allocUnsafe(HEAD_BYTES[version]);
-    if (version === 1) {
-      assert(section.version === 1, "sections have version 1 in a snapshot of version 1");
-      head.writeUInt8(section.tag, 0);
-    } else {
-      head.writeUInt16LE(section.tag, 0);
-      head.writeUInt16LE(section.version, 2);
-    }
+    const head = Buffer.allocUnsafe(HEAD_BYTES[VERSION]);
+    head.writeUInt16LE(section.tag, 0);
+    head.writeUInt16LE(section.version, 2);
     const parts = [section.content].flat();
     const contentBytes = parts.reduce((sum, { length }) => sum + length, 0);
     head.writeUInt32LE(contentBytes, head.length - 4);
@@ -50,10 +42,7 @@ export function encodeSnapshot(
  *
  * @throws QuireError UNSUPPORTED for a newer format
  */
-export function decodeSnapshot(snapshot: Buffer): {
-  readonly version: SnapshotVersion;
-  readonly sections: readonly SnapshotSection[];
-} {
+export function decodeSnapshot(snapshot: Buffer): SnapshotSection[] {
   const version = snapshot.readUInt8(0);
   if (version !== 1 && version !== 2)
     throw newerSnapshot(`partition snapshot has version ${version}, this broker knows 1 and 2`);
@@ -68,7 +57,7 @@ export function decodeSnapshot(snapshot: Buffer): {
     else sections.push({ tag: snapshot.readUInt16LE(at), version: snapshot.readUInt16LE(at + 2), content });
     at = end;
   }
-  return { version, sections };
+  return sections;
 }
 
 export const newerSnapshot = (what: string): QuireError =>

@@ -16,13 +16,7 @@ import {
 import { decodeTrimEntry } from "../formats/trim-entry.ts";
 import type { History } from "../tiers/state/history-of.ts";
 import type { ModuleState, ModuleStates, PartitionModule, StateClass } from "./partition-module.ts";
-import {
-  decodeSnapshot,
-  encodeSnapshot,
-  newerSnapshot,
-  type SnapshotSection,
-  type SnapshotVersion,
-} from "./partition-snapshot.ts";
+import { decodeSnapshot, encodeSnapshot, newerSnapshot, type SnapshotSection } from "./partition-snapshot.ts";
 
 const OFFSETS_SECTION = { tag: 1, version: 1 } as const;
 const NO_STATES: readonly ModuleState[] = [];
@@ -45,13 +39,6 @@ export class PartitionState implements StateMachine, ModuleStates {
   #states = NO_STATES;
   #nextOffset = offset(0);
   #logStartOffset = offset(0);
-  /**
-   * The format version of snapshots: 2 after a frame of version 2 was applied, otherwise 1. It depends only on the log,
-   * so that all replicas write the same snapshot. A broker that knows only version 1 never receives a snapshot of
-   * version 2, because a cluster writes frames of version 2 only if all its brokers support feature level 2, which
-   * includes both formats.
-   */
-  #snapshotVersion: SnapshotVersion = 1;
 
   /** @param scheduler without one, large snapshots are written and read in one turn */
   constructor(modules: readonly PartitionModule[], historyOf?: (replica: Replica) => History, scheduler?: Scheduler) {
@@ -115,7 +102,6 @@ export class PartitionState implements StateMachine, ModuleStates {
 
   apply(frame: Frame): void {
     this.appliedBytes += frameBytes(frame) + (frame.omittedBytes ?? 0);
-    if (frame.version === 2) this.#snapshotVersion = 2;
     switch (frame.kind) {
       case EntryKind.records:
         this.#applyBatch(frame);
@@ -139,7 +125,6 @@ export class PartitionState implements StateMachine, ModuleStates {
   beginAt({ logStartOffset, nextOffset }: { readonly logStartOffset: Offset; readonly nextOffset: Offset }): void {
     this.#logStartOffset = logStartOffset;
     this.#nextOffset = nextOffset;
-    this.#snapshotVersion = 2;
   }
 
   blank(): Buffer {
@@ -147,7 +132,7 @@ export class PartitionState implements StateMachine, ModuleStates {
   }
 
   snapshot(): Buffer {
-    return encodeSnapshot(this.#snapshotVersion, this.#sections(partsOf));
+    return encodeSnapshot(this.#sections(partsOf));
   }
 
   snapshotLater(): (() => Promise<Buffer>) | undefined {
@@ -155,14 +140,13 @@ export class PartitionState implements StateMachine, ModuleStates {
     if (scheduler === undefined) return undefined;
     const large = new Map(this.#states.map((state) => [state, state.encodeInSlices?.()]));
     if ([...large.values()].every((slices) => slices === undefined)) return undefined;
-    const version = this.#snapshotVersion;
     const captured = this.#sections((state) => large.get(state) ?? partsOf(state));
     return async () => {
       const lane = scheduler.background("checkpoints");
       const sections: SnapshotSection<Buffer | Buffer[]>[] = [];
       for (const { content, ...head } of captured)
         sections.push({ ...head, content: Array.isArray(content) ? content : await runSliced(lane, content) });
-      return encodeSnapshot(version, sections);
+      return encodeSnapshot(sections);
     };
   }
 
@@ -173,8 +157,6 @@ export class PartitionState implements StateMachine, ModuleStates {
     const sections: SnapshotSection<Content | Buffer[]>[] = [{ ...OFFSETS_SECTION, content: [offsets] }];
     for (const { stateClass, section } of this.#modules) {
       const state = this.find(stateClass);
-      // Empty sections are left out, so that an older release can read the snapshot of a partition that does not use
-      // newer modules.
       if (state !== undefined && !state.isEmpty) sections.push({ ...section, content: encode(state) });
     }
     return sections;
@@ -188,7 +170,7 @@ export class PartitionState implements StateMachine, ModuleStates {
 
   *#prepare(snapshot: Buffer): Sliced<void> {
     const adopters = new Map<number, () => void>();
-    for (const { tag, version, content } of decodeSnapshot(snapshot).sections) {
+    for (const { tag, version, content } of decodeSnapshot(snapshot)) {
       const module = this.#modules.find(({ section }) => section.tag === tag && section.version >= version);
       // Other modules get no state object yet, because that would be visible before the restore.
       if (module?.stateClass.prototype.decodeInSlices === undefined) continue;
@@ -209,14 +191,11 @@ export class PartitionState implements StateMachine, ModuleStates {
     this.#prepared = undefined;
     this.#nextOffset = offset(0);
     this.#logStartOffset = offset(0);
-    this.#snapshotVersion = 1;
     // The state objects are cleared and not replaced, because requests that began while this replica was the leader may
     // still use them.
     for (const state of this.#states) state.clear();
     if (snapshot.length === 0) return;
-    const { version, sections } = decodeSnapshot(snapshot);
-    this.#snapshotVersion = version;
-    for (const section of sections) {
+    for (const section of decodeSnapshot(snapshot)) {
       const adopt = adopters?.get(section.tag);
       if (adopt === undefined) this.#restoreSection(section);
       else adopt();

@@ -1,5 +1,4 @@
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.ts";
 import { leaderUnknown, metadataNotRead, notLeader, partitionNotFound, topicNotFound } from "../../../base/refusals.ts";
 import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.ts";
@@ -104,7 +103,7 @@ export class ServedPartitions {
   /** Returns the partition if this broker is in `rack`, and its replica may serve readers as a follower. */
   following(at: TopicPartition, rack: string): ServedPartition | undefined {
     const view = this.#view;
-    if (this.#closed !== undefined || !supports(view, features.followerReads)) return undefined;
+    if (this.#closed !== undefined) return undefined;
     // Without a controller, this broker would not learn that a permission was withdrawn or the topic deleted.
     if (!view.ready || view.controller === undefined || view.broker(view.self)?.rack !== rack) return undefined;
     if (view.diskHealthOf(view.self) === "hung") return undefined;

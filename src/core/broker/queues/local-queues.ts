@@ -1,12 +1,11 @@
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { METADATA_REPLICA_SET, type NodeId, type Offset, offset, type ReplicaSetId } from "../../../base/ids.ts";
 import { MIB } from "../../../base/limits.ts";
 import { periodically } from "../../../base/periodically.ts";
 import type { Timer } from "../../../base/ports.ts";
 import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.ts";
 import { describeQueue, describeQueueGroup, type ServedQueue } from "../../../base/queues/served-queue.ts";
-import { featureRefusal, metadataNotRead } from "../../../base/refusals.ts";
+import { metadataNotRead } from "../../../base/refusals.ts";
 import type { Lane } from "../../../base/scheduler/scheduler.ts";
 import type { Sliced } from "../../../base/scheduler/sliced.ts";
 import { isCompanionGroup } from "../../../base/topics/companion-topic.ts";
@@ -161,16 +160,9 @@ export class LocalQueues implements QueuePartitionOwner {
     );
   }
 
-  /**
-   * Returns the part that admits a partition's new jobs. The replica must be serving. @throws QuireError
-   * FEATURE_LEVEL_UNSUPPORTED, NOT_READY
-   */
+  /** Returns the part that admits a partition's new jobs. The replica must be serving. */
   intake(replica: Replica): JobIntake {
-    const { featureLevel, ready } = this.#options.view;
-    if (supports(featureLevel, features.queues)) return this.#partitionOf(replica).intake;
-    throw ready
-      ? featureRefusal(features.queues, featureLevel)
-      : new QuireError("NOT_READY", "this broker is catching up with the cluster metadata", { retryAfterMs: 100 });
+    return this.#partitionOf(replica).intake;
   }
 
   /** @throws QuireError the errors of a partition that this broker does not serve; NOT_READY, SHUTTING_DOWN */
@@ -317,7 +309,7 @@ export class LocalQueues implements QueuePartitionOwner {
     const { view } = this.#options;
     this.#noteBrokers();
     // A broker that has just started may know groups and schedules that were deleted long ago.
-    if (!view.ready || !supports(view, features.queues)) {
+    if (!view.ready) {
       this.#version = -1;
       this.#visited = undefined;
       return;

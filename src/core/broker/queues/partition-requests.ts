@@ -2,7 +2,6 @@
 
 import { unreachable } from "../../../base/assert.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { queueLimits } from "../../../base/limits.ts";
 import { finePriorityOf } from "../../../base/queues/fine-priority.ts";
 import { describeQueueGroup } from "../../../base/queues/served-queue.ts";
@@ -92,10 +91,7 @@ function positionOf({ state, partition: { replica, term } }: Dispatcher): Partit
 function keptName({ partition: { services, topic }, group }: Pick<Dispatcher, "partition" | "group">): {
   keptAs?: string;
 } {
-  const { view } = services;
-  return supports(view, features.attachedJobs) && view.topic(topic)?.settings.tiered !== undefined
-    ? { keptAs: group.info.name }
-    : {};
+  return services.view.topic(topic)?.settings.tiered === undefined ? {} : { keptAs: group.info.name };
 }
 
 async function cancel(
@@ -156,7 +152,7 @@ async function reviveStep({ partition, state, group }: Dispatcher, offsets: read
   for (const offset of offsets) {
     const batch = await partition.batches.load(offset);
     const at = batch?.positionOf(offset) ?? 0;
-    priorities.push(finePriorityOf(batch?.job(at), partition.services.view));
+    priorities.push(finePriorityOf(batch?.job(at)));
     keys.push(state.isOrdered ? (batch?.job(at)?.key ?? batch?.key(at) ?? 0) : 0);
   }
   return { kind: "revive", group: group.info.id, offsets, priorities, keys } as const;

@@ -42,7 +42,6 @@ export async function reportOf(queue: LocalQueue): Promise<QueueReport> {
 }
 
 export function sumReports(group: number, reports: readonly QueueReport[]): QueueReport {
-  // The report of an earlier release lacks the numbers of filters.
   const sum = (of: (report: QueueReport) => number | undefined): number =>
     reports.reduce((total, report) => total + (of(report) ?? 0), 0);
   const workers = new Map<string, QueueReport["workers"][number]>();

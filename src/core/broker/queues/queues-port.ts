@@ -54,7 +54,7 @@ export interface LeasedOffsets {
   readonly offsets: readonly number[];
 }
 
-/** Asks for leases with stored deadlines instead of renewals; see receipts/README.md. From feature level 9 on. */
+/** Asks for leases with stored deadlines instead of renewals; see receipts/README.md. */
 export interface ReceiptTerms {
   readonly worker: string;
   /** The jobs must match this version of the group's filter. */
@@ -181,7 +181,7 @@ export interface ListedJob {
 export interface JobName {
   readonly offset?: number | undefined;
   readonly jobId?: string | undefined;
-  /** With only an id: leaves out the jobs from this offset on. From feature level 10 on. */
+  /** With only an id: leaves out the jobs from this offset on. */
   readonly before?: number | undefined;
 }
 
@@ -215,7 +215,7 @@ export type EndedState = "dead" | "finished";
 /** The position of an ended job in a list that begins with the highest. */
 export type EndKey = readonly [timeMs: number, partition: number, offset: number];
 
-/** The requests that look jobs up. They change nothing. From feature level 9 on. */
+/** The requests that look jobs up. They change nothing. */
 export interface LookupRequests {
   /** Returns null for an unknown job. After `bytesMax` of results, further jobs come without their outcome. */
   find(request: { readonly jobs: readonly JobName[]; readonly bytesMax: number }): readonly (FoundJob | null)[];
@@ -235,10 +235,7 @@ export interface QueueWait {
 export interface QueueReport extends Readonly<Record<JobState, number>> {
   readonly group: number;
   readonly partitions: readonly number[];
-  /**
-   * The records that the filter of the group has not decided on yet. No state counts them. Brokers of earlier releases
-   * leave it out.
-   */
+  /** The records that the filter of the group has not decided on yet. No state counts them. */
   readonly unfiltered?: number;
   /** Those of the delayed jobs that wait for children. */
   readonly blocked?: number;
@@ -258,7 +255,7 @@ export interface QueueReport extends Readonly<Record<JobState, number>> {
   readonly workers: readonly { readonly id: string; readonly description: string; readonly running: number }[];
 }
 
-/** The requests for one partition of a served queue, which `ConsumerRules` answers. From feature level 9 on. */
+/** The requests for one partition of a served queue, which `ConsumerRules` answers. */
 export interface ConsumerRequests {
   /** Makes a worker a consumer. Returns false if that conflicts with an exclusive one. */
   join(request: {
@@ -268,9 +265,7 @@ export interface ConsumerRequests {
     /** Whether it takes one job at a time. Only the leader keeps this, because a consumer joins each leader again. */
     readonly isSerial?: boolean;
   }): boolean;
-  /**
-   * `isFinal`: the client has ended its consumer of an auto-delete queue, and no broker has. From feature level 10 on.
-   */
+  /** `isFinal`: the client has ended its consumer of an auto-delete queue, and no broker has. */
   leave(request: { readonly worker: string; readonly isFinal?: true }): null;
   /** With `isUse`, the time of `x-expires` begins again. */
   count(request: { readonly isUse: boolean }): {
@@ -281,20 +276,17 @@ export interface ConsumerRequests {
     readonly readyBytes?: number | undefined;
   };
   /**
-   * Leases one job to a connected worker, whatever its credit. Returns null only if none is ready. From feature level
-   * 10 on, the lease may have up to `countMax` jobs.
+   * Leases one job to a connected worker, whatever its credit. Returns null only if none is ready. The lease may have
+   * up to `countMax` jobs.
    */
   get(request: { readonly worker: string; readonly countMax?: number }): { readonly remaining: number } | null;
   purge(request: object): number;
-  /** Decides to delete the queue, or returns the obstacle. From feature level 10 on. */
+  /** Decides to delete the queue, or returns the obstacle. */
   close(request: {
     readonly ifUnused: boolean;
     readonly ifEmpty: boolean;
   }): Closure | "in use" | "not empty" | "not empty: delayed messages are not due yet";
-  /**
-   * Counts the dead letters before `end` that have not reached their exchange. The default is the end of the log. From
-   * feature level 10 on.
-   */
+  /** Counts the dead letters before `end` that have not reached their exchange. The default is the end of the log. */
   "owed-letters"(request: { readonly end: number | undefined }): { readonly end: number; readonly count: number };
 }
 
@@ -307,7 +299,7 @@ export interface PartitionRequests extends ConsumerRequests, LookupRequests {
   begin(request: { readonly filterVersion?: number }): null;
   /**
    * Returns the first unfinished offset and the number of unfinished jobs. `isContiguous`: they are all records from
-   * there on. From feature level 9 on.
+   * there on.
    */
   position(request: object): {
     readonly offset: number;

@@ -1,4 +1,4 @@
-/** The requests between the leaders of an ancestor and a descendant. All can be repeated. From feature level 10 on. */
+/** The requests between the leaders of an ancestor and a descendant. All can be repeated. */
 import type { TopicPartition } from "../../cluster/view.ts";
 import type { IdRequests } from "./ids/inherited-ids.ts";
 import type { LastOccurrence, LastOccurrenceRequest } from "./leader/last-occurrence.ts";

@@ -1,5 +1,4 @@
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { queueLimits } from "../../../base/limits.ts";
 import { finePriorityOf } from "../../../base/queues/fine-priority.ts";
 import { readableOffset } from "../readable-range.ts";
@@ -63,9 +62,9 @@ export async function rescheduleJob(
     group: request.group,
     offsets: [offset],
     dueMs,
-    priority: finePriorityOf(job, partition.services.view),
+    priority: finePriorityOf(job),
     key,
-    ...(supports(partition.services.view, features.fetchedJobs) && { forgetsRelease: true }),
+    forgetsRelease: true,
   });
   counter.recount(offset);
   return count > 0;

@@ -1,5 +1,3 @@
-/** Decides which replica serves a reader that names its rack. The data plane's README has the rules. */
-import { features, supports } from "../../../base/feature-level.ts";
 import type { NodeId, Offset, ReplicaSetId } from "../../../base/ids.ts";
 import type { ClusterView, PartitionInfo } from "../../cluster/view.ts";
 import type { Replica } from "../../replica/replica-ports.ts";
@@ -35,7 +33,6 @@ export function nearFollower(
 ): NodeId | undefined {
   const isNear = (nodeId: NodeId | undefined): boolean =>
     nodeId !== undefined && view.broker(nodeId)?.rack === rack && view.isAlive(nodeId);
-  if (!supports(view, features.followerReads)) return undefined;
   if (isNear(leader === undefined ? view.leader(replicaSetId)?.nodeId : view.self)) return undefined;
   const near = replicas.filter(({ nodeId, replicaId }) => {
     if (view.diskHealthOf(nodeId) === "hung") return false;

@@ -86,7 +86,6 @@ export class StoreKeeper {
         const { seed, extent } = seedOf(
           partition,
           await newestManifest(store, partitionFolder(topic.topicId, partition)),
-          view,
         );
         await metadata.change(seed === undefined ? { begun: [id] } : { seed: [id, seed] });
         logger.warn(

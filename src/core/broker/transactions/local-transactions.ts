@@ -1,8 +1,7 @@
 import { unreachable } from "../../../base/assert.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import type { ReplicaSetId } from "../../../base/ids.ts";
-import { featureRefusal, metadataBehind, metadataNotRead } from "../../../base/refusals.ts";
+import { metadataBehind } from "../../../base/refusals.ts";
 import type { Scheduler } from "../../../base/scheduler/scheduler.ts";
 import { COORDINATOR_TOPIC, coordinatorOf } from "../../../base/topics/coordinator-topic.ts";
 import type { TopicPartition } from "../../cluster/view.ts";
@@ -61,7 +60,7 @@ export class LocalTransactions {
   /**
    * Returns the participant of a replica that is serving. Must be called before a batch of a transaction is proposed.
    *
-   * @throws QuireError as `checkEnabled`
+   * @throws QuireError NOT_READY
    */
   participant(at: TopicPartition, replica: Replica): Participant {
     if (replica.leadership.find(Participant) === undefined) this.#checkCoordinators();
@@ -80,13 +79,6 @@ export class LocalTransactions {
   /** @throws QuireError the errors of a partition that this broker does not serve */
   activeProducers(at: TopicPartition, query: ProducerQuery): Promise<ActiveProducer[]> {
     return activeProducers(this.#services.partitions.serving(at).replica, query);
-  }
-
-  /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
-  checkEnabled(): void {
-    const { featureLevel, ready, self } = this.#services.view;
-    if (!supports(featureLevel, features.transactions))
-      throw ready ? featureRefusal(features.transactions, featureLevel) : metadataNotRead(self);
   }
 
   /** @throws QuireError the refusal of the request, and the errors of a partition that this broker does not serve */
@@ -174,14 +166,10 @@ export class LocalTransactions {
     return this.#coordinatorOf({ topic, partition }, this.#services.partitions.serving({ topic, partition }).replica);
   }
 
-  /**
-   * Refuses while the cluster has no coordinators. Without coordinators, nothing would end a transaction. @throws
-   * QuireError as `checkEnabled`
-   */
+  /** Refuses while the cluster has no coordinators, because nothing would end a transaction. */
   #checkCoordinators(): void {
     const { view } = this.#services;
     if (view.topic(COORDINATOR_TOPIC) !== undefined) return;
-    this.checkEnabled();
     throw new QuireError(
       "NOT_READY",
       `broker ${view.self} knows no coordinators of transactions yet; ` +

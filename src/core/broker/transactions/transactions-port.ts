@@ -21,14 +21,14 @@ export interface Registration {
   readonly timeoutMs: number;
   readonly description: string;
   readonly named?: NamedInstance | undefined;
-  /** The user who has registered the producer. Absent if the caller had not logged in. From feature level 5 on. */
+  /** The user who has registered the producer. Absent if the caller had not logged in. */
   readonly owner?: string | undefined;
 }
 
 export interface Ending extends TransactionId {
   readonly commit: boolean;
   readonly participants: readonly number[];
-  /** If present, the request is refused if the producer has another owner. From feature level 5 on. */
+  /** If present, the request is refused if the producer has another owner. */
   readonly user?: string | undefined;
 }
 
@@ -55,7 +55,7 @@ export interface JobsProgress {
   readonly lease: number;
   /** Sorted. */
   readonly offsets: readonly number[];
-  /** As in `SettleStep`. From feature level 9 on. */
+  /** As in `SettleStep`. */
   readonly results?: EncodedResults;
   readonly error?: string;
 }
@@ -81,12 +81,10 @@ interface Requests {
     request: TransactionId & { readonly participant: number; readonly openMs: number },
   ): "open" | "commit" | "abort";
   describe(request: { readonly producerId: number }): Pick<Registration, "description" | "timeoutMs"> | null;
-  /** Both return a text that changes with the term and with every commit. From feature level 6 on. */
+  /** Both return a text that changes with the term and with every commit. */
   pause(request: { readonly pauseMs: number }): string;
   resume(request: object): string;
-  /**
-   * The question of a participant before the first write of a Kafka producer's transaction. From feature level 7 on.
-   */
+  /** The question of a participant before the first write of a Kafka producer's transaction. */
   admit(request: KafkaWriter & { readonly participant: number }): AdmittedTransaction;
 
   /** For a participant. */

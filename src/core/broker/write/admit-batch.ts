@@ -100,7 +100,7 @@ export function admit(
     });
   const merger = options.mergers.of(replica);
   const intake = request.jobs && options.queues.intake(replica);
-  let part = Part.of(request, batch, options.view.featureLevel);
+  let part = Part.of(request, batch);
   if (part !== undefined && request.jobs !== undefined && !intake?.mayWait(request.jobs)) part = undefined;
   // A batch with acks=none must not wait for a disk.
   const rounds =

@@ -14,7 +14,7 @@ import type { RoomOptions } from "./check-room.ts";
 import type { InflightBytes } from "./inflight-bytes.ts";
 
 export interface ProduceOptions extends ConfirmOptions, RoomOptions {
-  readonly view: Pick<ClusterView, "clusterId" | "featureLevel" | "ready" | "self" | "topic">;
+  readonly view: Pick<ClusterView, "clusterId" | "ready" | "self" | "topic">;
   readonly mergers: BatchMergers;
   readonly inflight: InflightBytes;
   readonly clock: Clock;

@@ -9,7 +9,6 @@ import { sumOf } from "../../../base/algorithms/sum-of.ts";
 import { unreachable } from "../../../base/assert.ts";
 import { countdown, ownCall } from "../../../base/call-context.ts";
 import { toRefusal } from "../../../base/errors.ts";
-import { features } from "../../../base/feature-level.ts";
 import { onCluster } from "../../../server/routing/needs.ts";
 import type { AskBroker } from "../../../server/routing/peers/peer-call.ts";
 import { amqpLimits } from "../model/amqp-limits.ts";
@@ -42,7 +41,6 @@ export class UsageLimits {
     this.#routing = routing;
     this.#ask = routing.peers.defineForBrokers({
       kind: "amqp-usage",
-      feature: features.amqpLimits,
       writes: false,
       isFrequent: true,
       needs: () => [onCluster("describe")],

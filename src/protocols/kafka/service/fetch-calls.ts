@@ -3,7 +3,6 @@
 import { SharedCalls } from "../../../base/algorithms/shared-calls.ts";
 import { countdown, ownCall } from "../../../base/call-context.ts";
 import { QuireError, toRefusal } from "../../../base/errors.ts";
-import { features } from "../../../base/feature-level.ts";
 import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.ts";
 import type { TopicPartition } from "../../../core/cluster/view.ts";
 import { brokersOnly } from "../../../server/routing/needs.ts";
@@ -43,7 +42,7 @@ const CLAIMS_MS_MAX = 2_500;
 export function defineFetchCalls(routing: Routing): FetchCalls {
   const { peers, view, clock } = routing;
   const positions = new FetchPositions(clock);
-  const row = { feature: features.heldFetches, writes: false, needs: brokersOnly };
+  const row = { writes: false, needs: brokersOnly };
   const askClaims = peers.defineForPartitions<ClaimsRequest, Claim[]>({
     ...row,
     kind: "kafka-claims",

@@ -7,7 +7,6 @@ import type { Permission } from "../../../base/access/access.ts";
 import { unreachable } from "../../../base/assert.ts";
 import type { CallContext } from "../../../base/call-context.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { features } from "../../../base/feature-level.ts";
 import type { Offset } from "../../../base/ids.ts";
 import { limits } from "../../../base/limits.ts";
 import { metadataBehind } from "../../../base/refusals.ts";
@@ -73,7 +72,6 @@ export const defineKafkaCalls = (routing: Routing): KafkaCalls => ({
   groups: routing.peers.defineForPartitions<KafkaGroupRequest, unknown>({
     kind: "kafka-groups",
     rpc: "transactions",
-    feature: features.kafka,
     writes: ({ kind }) => kind === "delete" || kind === "reset",
     requestsPerCall: () => limits.offsetsPerRequest,
     answersAtATime: ANSWERS_AT_A_TIME,
@@ -82,7 +80,6 @@ export const defineKafkaCalls = (routing: Routing): KafkaCalls => ({
   }),
   ensureCoordinators: defineInternalTopic(routing, {
     kind: "create-group-coordinators",
-    feature: features.kafka,
     name: KAFKA_GROUPS_TOPIC,
     partitions: KAFKA_GROUPS_PARTITIONS,
   }),

@@ -1,7 +1,6 @@
 /** The requests about MQTT that brokers send the controller. */
 
 import type { CallContext } from "../../../base/call-context.ts";
-import { features } from "../../../base/feature-level.ts";
 import { MQTT_PARTITIONS, MQTT_TOPIC } from "../../../base/topics/coordinator-topic.ts";
 import { defineInternalTopic, type EnsureTopic } from "../../../server/routing/internal-topics.ts";
 import { onCluster } from "../../../server/routing/needs.ts";
@@ -19,7 +18,7 @@ export interface MqttControllerCalls {
 
 export function defineMqttControllerCalls(routing: Routing): MqttControllerCalls {
   const { peers } = routing;
-  const shared = { to: "controller", feature: features.mqtt } as const;
+  const shared = { to: "controller" } as const;
   return {
     change: peers.define({
       kind: "change-mqtt",
@@ -37,7 +36,6 @@ export function defineMqttControllerCalls(routing: Routing): MqttControllerCalls
     }),
     ensureCoordinators: defineInternalTopic(routing, {
       kind: "create-mqtt-coordinators",
-      feature: features.mqtt,
       name: MQTT_TOPIC,
       partitions: MQTT_PARTITIONS,
     }),

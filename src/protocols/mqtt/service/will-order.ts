@@ -4,7 +4,6 @@ import { hash } from "node:crypto";
 import { groupBy } from "../../../base/algorithms/group-by.ts";
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { features } from "../../../base/feature-level.ts";
 import { metadataNotRead } from "../../../base/refusals.ts";
 import { MQTT_TOPIC } from "../../../base/topics/coordinator-topic.ts";
 import type { TopicPartition } from "../../../core/cluster/view.ts";
@@ -59,7 +58,6 @@ export class WillOrder {
     this.#routing = routing;
     const shared = {
       to: ({ partition }: { readonly partition: number }): TopicPartition => ({ topic: MQTT_TOPIC, partition }),
-      feature: features.deviceWills,
       writes: false,
       isFrequent: true,
       needs: () => [onCluster("alter")],

@@ -4,7 +4,6 @@ import type { Permission } from "../../../base/access/access.ts";
 import { unreachable } from "../../../base/assert.ts";
 import type { CallContext } from "../../../base/call-context.ts";
 import { toQuireError } from "../../../base/errors.ts";
-import { features } from "../../../base/feature-level.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import type { TopicPartition } from "../../../core/cluster/view.ts";
 import { brokersOnly, onTopic } from "../../../server/routing/needs.ts";
@@ -43,7 +42,6 @@ export const defineHalfCalls = (routing: RocketmqRouting): HalfCalls =>
   routing.peers.define({
     kind: "half-messages",
     rpc: "transactions",
-    feature: features.rocketmq,
     to: ({ request }) => request,
     writes: ({ request }) => request.kind !== "list",
     needs: ({ request }) => needs(request),

@@ -4,7 +4,6 @@
  */
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.ts";
 import { QuireError, toRefusal } from "../../../base/errors.ts";
-import { features } from "../../../base/feature-level.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import { brokersOnly } from "../../../server/routing/needs.ts";
 import type { AskBroker } from "../../../server/routing/peers/peer-call.ts";
@@ -59,7 +58,7 @@ export class Replies {
 
   constructor(routing: Routing) {
     this.#routing = routing;
-    const row = { feature: features.remotingReplies, needs: brokersOnly };
+    const row = { needs: brokersOnly };
     this.#find = routing.peers.defineForBrokers({
       ...row,
       kind: "find-requester",

@@ -42,9 +42,6 @@ const RUN_LENGTH = 6;
  *
  * The path of the records pays an increment and two comparisons for each request. Sockets count their bytes anyway, and
  * rates are computed only for a list.
- *
- * Brokers of release 0.1.0 forward requests to the port for clients, and are listed like clients. Hiding them would let
- * any client hide with the same header.
  */
 export class ConnectionRegistry implements LocalConnections {
   readonly #options: ConnectionRegistryOptions;

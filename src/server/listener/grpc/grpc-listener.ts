@@ -127,10 +127,8 @@ export class GrpcListener implements Listener {
   }
 
   #checkCluster(): void {
-    const { routing, port } = this.#parts;
-    const refusal = clusterRefusal(routing.view, port);
-    if (refusal !== undefined)
-      throw new QuireError(routing.view.ready ? "FEATURE_LEVEL_UNSUPPORTED" : "NOT_READY", refusal.message);
+    const refusal = clusterRefusal(this.#parts.routing.view);
+    if (refusal !== undefined) throw new QuireError("NOT_READY", refusal.message);
   }
 
   #countClosed(reason: CloseReason): void {

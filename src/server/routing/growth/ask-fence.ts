@@ -1,4 +1,3 @@
-import { features } from "../../../base/feature-level.ts";
 import type { FenceAnswer, FenceRequest } from "../../../core/broker/growth/fence-writer.ts";
 import { onCluster } from "../needs.ts";
 import type { Ask } from "../peers/peer-call.ts";
@@ -10,8 +9,6 @@ export type AskFence = Ask<FenceRequest, FenceAnswer>;
 export const defineAskFence = ({ peers, dataPlane }: Pick<Routing, "peers" | "dataPlane">): AskFence =>
   peers.define({
     kind: "fence",
-    feature: features.growth,
-    subject: features.growth.subject,
     to: (request: FenceRequest) => request,
     writes: false,
     isFrequent: true,

@@ -7,7 +7,7 @@ export const CATCH_UP_MS_MAX = 2_000;
 
 /**
  * Asks for a version with which the cluster view is to catch up within `remainingMs`. `newest` is undefined if the
- * controller is unknown or does not answer in time, and below feature level 6.
+ * controller is unknown or does not answer in time.
  */
 export async function askVersion<Version>(
   { view, clock }: Pick<Routing, "view" | "clock">,

@@ -1,4 +1,3 @@
-import { features } from "../../../base/feature-level.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import type { LocalView } from "../../../core/cluster/local-view.ts";
 import type { Contact } from "../../../core/cluster/rebuild/count-absence.ts";
@@ -17,7 +16,6 @@ export const defineContacts = (
 ): AskBroker<ContactsRequest, readonly Contact[]> =>
   peers.defineForBrokers<ContactsRequest, readonly Contact[]>({
     kind: "contacts",
-    feature: features.rebuild,
     writes: false,
     needs: brokersOnly,
     answer: ({ about }) =>

@@ -3,7 +3,6 @@
  */
 
 import type { Permission } from "../../../base/access/access.ts";
-import { features } from "../../../base/feature-level.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import { runSliced } from "../../../base/scheduler/sliced.ts";
 import type { AttachRequest } from "../../../base/topics/stored-topics.ts";
@@ -28,7 +27,6 @@ export interface TopicVersion {
   readonly queuesVersion: number;
 }
 
-const operation = { to: "controller", feature: features.operations, subject: features.operations.subject } as const;
 const alters = { writes: true, needs: (): Permission[] => [onCluster("alter")] };
 const describes = { writes: false, needs: (): Permission[] => [onCluster("describe")] };
 /** The asking broker only compares the answer with its cluster view. The caller never sees it. */
@@ -46,14 +44,14 @@ function brokerCalls(routing: Routing) {
   return {
     setBrokerState: peers.define({
       kind: "set-broker-state",
-      ...operation,
+      to: "controller",
       ...alters,
       answer: (request: { readonly nodeId: NodeId; readonly state: BrokerState } & RemovalOptions) =>
         setBrokerState(routing, request),
     }),
     checkRemoval: peers.define({
       kind: "check-removal",
-      ...operation,
+      to: "controller",
       ...alters,
       writes: false,
       answer: (request: { readonly nodeId: NodeId } & RemovalOptions) =>
@@ -61,7 +59,7 @@ function brokerCalls(routing: Routing) {
     }),
     brokerProgress: peers.define({
       kind: "broker-progress",
-      ...operation,
+      to: "controller",
       ...describes,
       answer: async ({ nodeId }: { readonly nodeId: NodeId }, call) => {
         const { moves } = await admin.listMoves();
@@ -77,14 +75,14 @@ function moveCalls(routing: Routing) {
   return {
     startMoves: peers.define({
       kind: "start-moves",
-      ...operation,
+      to: "controller",
       ...alters,
       answer: (request: { readonly moves: readonly MoveRequest[]; readonly pin: boolean }) =>
         startMoves(routing, request),
     }),
     listMoves: peers.define({
       kind: "list-moves",
-      ...operation,
+      to: "controller",
       writes: false,
       needs: ({ topic }) => [toListMoves(topic)],
       answer: async (request: MoveSelection & { readonly after: TopicPartition | undefined; readonly count: number }) =>
@@ -92,13 +90,13 @@ function moveCalls(routing: Routing) {
     }),
     cancelMoves: peers.define({
       kind: "cancel-moves",
-      ...operation,
+      to: "controller",
       ...alters,
       answer: (selection: MoveSelection) => cancelMoves(routing, selection),
     }),
     throttleMoves: peers.define({
       kind: "throttle-moves",
-      ...operation,
+      to: "controller",
       ...alters,
       answer: async ({ bytesPerSecond }: { readonly bytesPerSecond: number }) =>
         void (await admin.throttleMoves(bytesPerSecond)),
@@ -108,7 +106,7 @@ function moveCalls(routing: Routing) {
 
 function storeCalls(routing: Routing) {
   const { peers } = routing;
-  const store = { to: "controller", feature: features.tiers, ...alters } as const;
+  const store = { to: "controller", ...alters } as const;
   return {
     describeStore: peers.define({
       kind: "describe-store",
@@ -132,7 +130,6 @@ function metadataCalls(routing: Routing) {
     editTopic: peers.define({
       kind: "edit-topic",
       to: "controller",
-      feature: features.atomicEdits,
       writes: true,
       needs: ({ name }) => [onTopic("alter", name)],
       answer: async ({
@@ -146,23 +143,21 @@ function metadataCalls(routing: Routing) {
     describeQuorum: peers.define({
       kind: "describe-quorum",
       to: "controller",
-      feature: features.describeQuorum,
       ...describes,
       answer: () => operationsAdmin.describeQuorum(),
     }),
     groupVersion: peers.define({
       kind: "group-version",
-      ...operation,
+      to: "controller",
       ...compares,
       answer: ({ name }: { readonly name: string }) => operationsAdmin.newestGroupVersion(name),
     }),
     /**
-     * Returns null if the topic does not exist. With `confirmed`, which earlier releases ignore, a controller that has
-     * been replaced does not answer.
+     * Returns null if the topic does not exist. With `confirmed`, a controller that has been replaced does not answer.
      */
     topicVersion: peers.define({
       kind: "topic-version",
-      ...operation,
+      to: "controller",
       ...compares,
       answer: async ({
         name,
@@ -182,7 +177,6 @@ function metadataCalls(routing: Routing) {
     hasIssued: peers.define({
       kind: "issued-ids",
       to: "controller",
-      feature: features.issuedIds,
       ...compares,
       answer: (ids: IssuedIds): boolean => {
         checkController(routing);

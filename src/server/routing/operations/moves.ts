@@ -1,8 +1,6 @@
 /** The controller's part of the requests that start, list and cancel moves. */
 
-import { features } from "../../../base/feature-level.ts";
 import type { NodeId } from "../../../base/ids.ts";
-import { metadataNotRead, requireFeature } from "../../../base/refusals.ts";
 import type { MoveProgress, MoveRequest, MovesAdmin } from "../../../core/cluster/move-info.ts";
 import type { ClusterView, TopicPartition } from "../../../core/cluster/view.ts";
 import type { OperationsAdmin } from "./operations-admin.ts";
@@ -97,10 +95,4 @@ export async function cancelMoves(
     selection.topic === undefined ? "all" : moves.map(({ topic, partition }) => ({ topic, partition })),
   );
   return { cancelled, continuing: Math.max(0, moves.length - cancelled) };
-}
-
-/** @throws QuireError NOT_READY, FEATURE_LEVEL_UNSUPPORTED */
-export function checkOperationsEnabled(view: ClusterView): void {
-  if (!view.ready) throw metadataNotRead(view.self);
-  requireFeature(view, features.operations);
 }

@@ -3,7 +3,6 @@
 import type { Permission } from "../../../base/access/access.ts";
 import type { CallContext } from "../../../base/call-context.ts";
 import type { QuireError } from "../../../base/errors.ts";
-import type { Feature } from "../../../base/feature-level.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import type { TopicPartition } from "../../../core/cluster/view.ts";
 
@@ -19,22 +18,16 @@ export interface PeerMessage {
 export interface BrokerCall<Request, Answer> {
   /** Unique within its RPC. A request has no field of this name. */
   readonly kind: string;
-  /**
-   * Only released kinds name their RPC. Default: `operations`, whose requests also need a cluster view that is ready.
-   */
+  /** Default: `operations`, whose requests also need a cluster view that is ready. */
   readonly rpc?: PeerRpc;
-  /** With it, all brokers know the kind. Only the sender checks it, because the view of the receiver may lag. */
-  readonly feature: Feature;
-  /** Begins the refusal in a cluster without the feature. Default: it names the kind. */
-  readonly subject?: string | undefined;
   /**
    * Whether a repetition can change something. Such a request is sent once, and a lost answer is
    * `WRITE_OUTCOME_UNKNOWN`.
    */
   readonly writes: boolean | ((request: Request) => boolean);
   /**
-   * From `features.lineCalls` on, a broker's own requests of this kind travel over a line instead of an RPC. Only for
-   * small requests and answers, because all of them share one pipe. A refusal loses its `fields`.
+   * A broker's own requests of this kind travel over a line instead of an RPC. Only for small requests and answers,
+   * because all of them share one pipe. A refusal loses its `fields`.
    */
   readonly isFrequent?: true;
   /**

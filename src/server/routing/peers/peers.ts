@@ -3,10 +3,9 @@ import { assert, InvariantError } from "../../../base/assert.ts";
 import type { OpenBytePipe, PipeRpc } from "../../../base/byte-pipe.ts";
 import type { CallContext } from "../../../base/call-context.ts";
 import { QuireError, toRefusal } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import type { Clock } from "../../../base/ports.ts";
-import { featureRefusal, metadataNotRead } from "../../../base/refusals.ts";
+import { metadataNotRead } from "../../../base/refusals.ts";
 import type { BrokerInfo, ClusterView, TopicPartition } from "../../../core/cluster/view.ts";
 import type { Forwarder } from "../forwarder.ts";
 import { mapSome } from "../map-some.ts";
@@ -37,7 +36,7 @@ export interface PeersOptions {
 
 /** The part of a row that serves other brokers. */
 type Served<Request> = Pick<BrokerCall<Request, unknown>, "needs" | "queueId" | "answer">;
-type Named = Pick<BrokerCall<never, unknown>, "kind" | "rpc" | "feature" | "subject">;
+type Named = Pick<BrokerCall<never, unknown>, "kind" | "rpc">;
 type Remote = { readonly broker: RemoteBroker; readonly nodeId: NodeId };
 
 /**
@@ -68,7 +67,7 @@ export class Peers {
   define<Request extends object, Answer>(row: PeerCall<Request, Answer>): Ask<Request, Answer> {
     const { to } = row;
     const run = async (request: Request, call: CallContext, writes: boolean): Promise<Answer> => {
-      this.#checkEnabled(row);
+      this.#checkReady(row);
       return await this.#options.forwarder.run(call, {
         to: to === "controller" ? to : to(request),
         writes,
@@ -84,7 +83,7 @@ export class Peers {
   defineForBrokers<Request extends object, Answer>(row: BrokerCall<Request, Answer>): AskBroker<Request, Answer> {
     this.#serve(row, row);
     return async (nodeId, request, call) => {
-      this.#checkEnabled(row);
+      this.#checkReady(row);
       return await this.#options.forwarder.runAt(nodeId, call, {
         writes: isWrite(row, request),
         ...this.#attemptsOf(row, request, call),
@@ -119,7 +118,7 @@ export class Peers {
     });
     return {
       one: async (request, call) => {
-        this.#checkEnabled(row);
+        this.#checkReady(row);
         const only = async (broker: RemoteBroker, nodeId: NodeId): Promise<Answer> => {
           const [outcome] = await remote({ broker, nodeId }, [request], call);
           if (outcome instanceof QuireError) throw outcome;
@@ -133,7 +132,7 @@ export class Peers {
         });
       },
       each: async (items, call) => {
-        if (items.length > 0) this.#checkEnabled(row);
+        if (items.length > 0) this.#checkReady(row);
         const itemsPerCall = row.requestsPerCall(items);
         return await forwarder.runEach(call, {
           items,
@@ -144,7 +143,7 @@ export class Peers {
         });
       },
       at: async (nodeId, requests, call) => {
-        this.#checkEnabled(row);
+        this.#checkReady(row);
         const all = () =>
           mapSome(requests, requests.length, (request) => local(request, call).catch(toRefusal), call.lane);
         return await forwarder.runAt(nodeId, call, {
@@ -165,8 +164,8 @@ export class Peers {
   }
 
   /**
-   * Takes a whole RPC, for a stream that was released with a framing of its own, such as AMQP's relay. Returns the
-   * function that opens one.
+   * Takes a whole RPC, for a stream with a framing of its own, such as AMQP's relay. Returns the function that opens
+   * one.
    */
   pipe(rpc: PipeRpc, accept: (pipe: OpenBytePipe) => void): (broker: BrokerInfo) => OpenBytePipe {
     assert(!this.#pipeServers.has(rpc), `the pipe ${rpc} is defined once`);
@@ -225,10 +224,10 @@ export class Peers {
     fields: object,
     { call, isFrequent }: { readonly call: CallContext; readonly isFrequent: boolean },
   ): Promise<unknown> {
-    const { view, clock } = this.#options;
+    const { clock } = this.#options;
     const rpc = rpcOf(row);
     const request = { kind: row.kind, ...fields };
-    return isFrequent && isOwn(call) && supports(view, features.lineCalls)
+    return isFrequent && isOwn(call)
       ? askOverLine({ dial: this.#dialCall, clock }, nodeId, { rpc, request }, call)
       : broker.ask(rpc, request);
   }
@@ -249,11 +248,9 @@ export class Peers {
     );
   }
 
-  #checkEnabled(row: Named): void {
-    const { self, ready, featureLevel } = this.#options.view;
-    const isEnabled = supports(featureLevel, row.feature);
-    if (!ready && (!isEnabled || rpcOf(row) === "operations")) throw metadataNotRead(self);
-    if (!isEnabled) throw featureRefusal(row.feature, featureLevel, row.subject ?? `the request ${row.kind} needs`);
+  #checkReady(row: Named): void {
+    const { self, ready } = this.#options.view;
+    if (!ready && rpcOf(row) === "operations") throw metadataNotRead(self);
   }
 }
 

@@ -3,7 +3,6 @@
 import { implied, type Permission } from "../../../base/access/access.ts";
 import type { CallContext } from "../../../base/call-context.ts";
 import type { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { defaultQueueSettings } from "../../../base/queues/queue-settings.ts";
 import type { QueueCommand, QueueGroupInfo, ScheduleInfo } from "../../../core/cluster/queue-info.ts";
 import type { Routing } from "../routing.ts";
@@ -34,11 +33,11 @@ export const namesAuthors = (command: QueueCommand): boolean =>
 
 /** Names the caller in a command. Runs on the controller. */
 export function withAuthors(
-  { authorRights, queues, view }: Routing,
+  { authorRights, queues }: Routing,
   command: QueueCommand,
   { caller }: CallContext,
 ): QueueCommand {
-  if (!supports(view, features.authors) || namesAuthors(command)) return command;
+  if (namesAuthors(command)) return command;
   const authors = authorRights.authorsFor(caller);
   if (command.kind === "set-schedule") return { ...command, authors };
   if (command.kind !== "configure-queue") return command;

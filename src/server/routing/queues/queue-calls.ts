@@ -3,7 +3,6 @@
 import type { Permission } from "../../../base/access/access.ts";
 import { unreachable } from "../../../base/assert.ts";
 import type { CallContext } from "../../../base/call-context.ts";
-import { features } from "../../../base/feature-level.ts";
 import type { PrioritySet } from "../../../base/queues/priority-share.ts";
 import { COMPANION_GROUP } from "../../../base/topics/companion-topic.ts";
 import type { FlowRequest } from "../../../core/broker/queues/flows/flows-port.ts";
@@ -50,11 +49,9 @@ export interface PeekRequest {
 
 interface ReportRequest {
   readonly groups: readonly number[];
-  /** The broker first waits until its `QueuesView` has this version. Earlier releases ignore it. */
+  /** The broker first waits until its `QueuesView` has this version. */
   readonly versionMin?: number;
 }
-
-const QUEUES = { rpc: "queues", feature: features.queues, subject: features.queues.subject } as const;
 
 /** The requests that change nothing, or nothing more when they are repeated. */
 const REPEATABLE: ReadonlySet<keyof PartitionRequests> = new Set([
@@ -78,7 +75,7 @@ export const defineQueueCalls = (routing: Routing) => ({
 
 function controllerCalls(routing: Routing) {
   const { peers, queues, queuesAdmin } = routing;
-  const toController = { ...QUEUES, to: "controller", writes: true } as const;
+  const toController = { rpc: "queues", to: "controller", writes: true } as const;
   return {
     change: peers.define({
       kind: "change",
@@ -97,7 +94,6 @@ function controllerCalls(routing: Routing) {
     permits: peers.define({
       kind: "permits",
       ...toController,
-      feature: features.jobFeatures,
       needs: brokersOnly,
       answer: ({ group, reports }: { readonly group: number; readonly reports: readonly TenantReport[] }) =>
         queues.allocators(queuesAdmin.controllerLeadership()).allocatePermits(queues.queue(group).info, reports),
@@ -110,7 +106,7 @@ function leaderCalls(routing: Routing) {
   return {
     partitions: peers.defineForPartitions<PartitionRequest, unknown>({
       kind: "partitions",
-      ...QUEUES,
+      rpc: "queues",
       writes: ({ kind }) => !REPEATABLE.has(kind),
       isFrequent: ({ kind }) => kind === "receipt",
       requestsPerCall: (all) =>
@@ -125,7 +121,6 @@ function leaderCalls(routing: Routing) {
     flows: peers.define<{ readonly request: FlowRequest }, unknown>({
       kind: "flows",
       rpc: "queues",
-      feature: features.jobFeatures,
       // Every request can be repeated.
       writes: false,
       to: ({ request }) => request,
@@ -136,7 +131,6 @@ function leaderCalls(routing: Routing) {
     relatives: peers.define<{ readonly request: RelativeRequest }, unknown>({
       kind: "relatives",
       rpc: "queues",
-      feature: features.growth,
       writes: false,
       to: ({ request }) => request,
       needs: brokersOnly,
@@ -151,15 +145,15 @@ function leaderCalls(routing: Routing) {
 function brokerCalls(routing: Routing) {
   const { peers, queues, clock, random } = routing;
   const ofJobs = {
-    ...QUEUES,
+    rpc: "queues" as const,
     queueId: ({ group }: { readonly group: number }) => group,
     needs: ({ group }: { readonly group: number }) => onJobs("read", queueOf(routing, group), routing),
   };
-  const ofPollers = { rpc: "queues", feature: features.rocketmq, writes: false, needs: brokersOnly } as const;
+  const ofPollers = { rpc: "queues", writes: false, needs: brokersOnly } as const;
   return {
     report: peers.defineForBrokers<ReportRequest, readonly QueueReport[]>({
       kind: "report",
-      ...QUEUES,
+      rpc: "queues",
       writes: false,
       needs: ({ groups }) =>
         groups
@@ -195,7 +189,6 @@ function brokerCalls(routing: Routing) {
     wait: peers.defineForBrokers({
       kind: "wait",
       rpc: "queues",
-      feature: features.jobFeatures,
       writes: false,
       needs: ({ group }) => toListJobs(queueOf(routing, group)),
       answer: (request: JobsWait & { readonly group: number }, { signal }: CallContext) =>
@@ -208,7 +201,7 @@ function brokerCalls(routing: Routing) {
       answer: ({ workers }: { readonly workers: readonly string[] }) =>
         workers.filter((worker) => queues.pollers.isConnected(worker)),
     }),
-    /** Returns the `call` of each attempt that a later call has repeated. Release 0.4.0 refuses the question. */
+    /** Returns the `call` of each attempt that a later call has repeated. */
     repeated: peers.defineForBrokers({
       kind: "repeated",
       ...ofPollers,

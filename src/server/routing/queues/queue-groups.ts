@@ -1,13 +1,11 @@
 /** Creates, finds, describes and changes queue groups through any broker. */
 
 import { type CallContext, countdown } from "../../../base/call-context.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { compileFilter } from "../../../base/filters/compile-filter.ts";
 import { normalFilter } from "../../../base/filters/filter.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import { ABANDONED_BY_DEFAULT } from "../../../base/queues/abandonment-rules.ts";
-import { queueSettingsAtLevel } from "../../../base/queues/queue-settings.ts";
-import { featureRefusal, metadataBehind, queueNotFound, requireFeature } from "../../../base/refusals.ts";
+import { metadataBehind, queueNotFound } from "../../../base/refusals.ts";
 import { sumReports } from "../../../core/broker/queues/queue-report.ts";
 import type { QueueReport } from "../../../core/broker/queues/queues-port.ts";
 import type { ConfigureQueue, QueueChange, QueueCommand, QueueGroupInfo } from "../../../core/cluster/queue-info.ts";
@@ -32,7 +30,6 @@ export async function changeQueues(
 ): Promise<QueueChange> {
   const { view } = routing;
   checkReady(view);
-  requireFeature(view, features.queues);
   const change = await routing.queueCalls.change({ command }, context);
   const isVisible = (): boolean => routing.queues.view.version >= change.version;
   if (!isVisible())
@@ -52,8 +49,7 @@ export async function configureQueue(
 ): Promise<QueueGroupInfo> {
   const before = routing.queues.view.groupsOf(request.topic).find(({ name }) => name === request.name);
   checkReady(routing.view);
-  const settings = queueSettingsAtLevel(request.settings, routing.view.featureLevel);
-  const checked = withAbandonment(routing, withCheckedFilter(routing, { ...request, settings }), context);
+  const checked = withAbandonment(withCheckedFilter(request), context);
   const { id, version } = await changeQueues(routing, { kind: "configure-queue", ...checked }, context);
   const group = routing.queues.view.group(id);
   if (group === undefined)
@@ -73,16 +69,11 @@ export async function configureQueue(
   return group;
 }
 
-/** @throws QuireError INVALID_FIELD, FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
-function withCheckedFilter({ view }: Routing, request: Omit<ConfigureQueue, "kind">): Omit<ConfigureQueue, "kind"> {
+/** @throws QuireError INVALID_FIELD */
+function withCheckedFilter(request: Omit<ConfigureQueue, "kind">): Omit<ConfigureQueue, "kind"> {
   const { filter: given, ...others } = request.settings;
   if (given === undefined) return request;
-  checkReady(view);
   const filter = normalFilter(given);
-  if (!supports(view, features.filters)) {
-    if (filter !== undefined) throw featureRefusal(features.filters, view.featureLevel);
-    return { ...request, settings: others };
-  }
   if (filter !== undefined) compileFilter(filter, "settings.filter");
   return { ...request, settings: { ...others, filter: filter ?? {} } };
 }
@@ -106,12 +97,11 @@ async function awaitFilter(
 
 /** Lets a new group be abandoned if its creator may not change the retention of its topic. */
 function withAbandonment(
-  { view }: Routing,
   request: Omit<ConfigureQueue, "kind">,
   { permissions }: CallContext,
 ): Omit<ConfigureQueue, "kind"> {
   const mayKeep = permissions?.allows({ operation: "alter", resource: "topic", name: request.topic }) ?? true;
-  if (mayKeep || !supports(view, features.abandonedQueues)) return request;
+  if (mayKeep) return request;
   return { ...request, defaults: { ...request.defaults, ...ABANDONED_BY_DEFAULT } };
 }
 

@@ -1,18 +1,11 @@
 /** Reads and changes the settings of Kafka's share groups through any broker. */
 
 import { type CallContext, ownCall } from "../../../base/call-context.ts";
-import { features } from "../../../base/feature-level.ts";
 import { SHARE_DEFAULTS, type ShareSettings, type ShareSettingsChange } from "../../../base/queues/share-settings.ts";
-import { metadataNotRead, requireFeature } from "../../../base/refusals.ts";
+import { metadataNotRead } from "../../../base/refusals.ts";
 import type { Routing } from "../routing.ts";
 import { checkReady } from "../topics.ts";
 import { changeQueues } from "./queue-groups.ts";
-
-/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
-export function checkShareLevel({ view }: Routing): void {
-  checkReady(view);
-  requireFeature(view, features.shareGroups);
-}
 
 export const shareSettingsOf = ({ queues }: Routing, name: string): ShareSettings => ({
   ...SHARE_DEFAULTS,
@@ -26,7 +19,7 @@ export async function changeShareSettings(
   change: ShareSettingsChange,
   context: CallContext,
 ): Promise<void> {
-  checkShareLevel(routing);
+  checkReady(routing.view);
   const { version } = await changeQueues(routing, { kind: "configure-share-group", name, change }, context);
   if (routing.queues.view.version < version) throw metadataNotRead(routing.view.self);
 }
@@ -48,7 +41,7 @@ export async function addShareSettings(
   change: ShareSettingsChange,
   context: CallContext,
 ): Promise<void> {
-  checkShareLevel(routing);
+  checkReady(routing.view);
   await changeQueues(routing, { kind: "configure-share-group", name, change, onlyAdds: true }, context);
 }
 

@@ -1,12 +1,13 @@
 /** Reads topics continuously through any broker, for any protocol. The README of `follow/` has the design. */
+
 import { checkTopicName } from "../../../base/names.ts";
 import { metadataBehind, partitionNotFound, topicNotFound } from "../../../base/refusals.ts";
 import type { Position } from "../../../core/broker/data-plane-port.ts";
 import type { ClusterView, TopicInfo, TopicPartition } from "../../../core/cluster/view.ts";
 import type { SessionCall } from "../../security/session-call.ts";
 import type { Routing } from "../routing.ts";
+import { checkReady } from "../topics.ts";
 import { TopicReader, type TopicSelection, topicReplaced, toRead } from "./follow/topic-reader.ts";
-import { checkRelayLevel } from "./relay-level.ts";
 
 export type FollowTarget = TopicPartition & Omit<TopicSelection, "partitions" | "starts" | "from">;
 
@@ -33,8 +34,7 @@ export function follow(
  * Follows many partitions of a topic, which take turns. The reader ends with the call, when the permission is
  * withdrawn, and when the topic is deleted.
  *
- * @throws QuireError INVALID_NAME, PERMISSION_DENIED, FEATURE_LEVEL_UNSUPPORTED, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND,
- *   NOT_READY
+ * @throws QuireError INVALID_NAME, PERMISSION_DENIED, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, NOT_READY
  */
 export async function followTopic(
   routing: Routing,
@@ -45,7 +45,7 @@ export async function followTopic(
   const needed = toRead(selection.topic);
   // The view also has the internal topics, whose names this check refuses.
   checkTopicName(selection.topic);
-  checkRelayLevel(view);
+  checkReady(view);
   await call.require(needed);
   // The lookup remembers the controller's answer for each context, and a call may last for days.
   await topicLookup.withNewest([selection.topic], { ...call }, () => findTopic(view, selection));

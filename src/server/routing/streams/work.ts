@@ -18,7 +18,7 @@ import type { QueueGroupInfo } from "../../../core/cluster/queue-info.ts";
 import type { ViewChange } from "../../../core/cluster/view.ts";
 import type { CallOutflow, SessionCall } from "../../security/session-call.ts";
 import { toTouchCompanionGroup, toUseOwnedGroup } from "../owner-permissions.ts";
-import { checkRelayLevel } from "./relay-level.ts";
+import { checkReady } from "../topics.ts";
 import { HeldJobs } from "./work/held-jobs.ts";
 import { type Answer, Settlements } from "./work/settlements.ts";
 import type { WorkReport } from "./work/work-channel.ts";
@@ -102,10 +102,10 @@ export const toWork = (topic: string, group: string): Permission[] => [
  * PERMISSION_DENIED, GROUP_NOT_FOUND, MEMBER_FENCED if its id connects again, or NOT_READY if this broker is cut off.
  * It is not called before this function returns.
  *
- * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY
+ * @throws QuireError NOT_READY
  */
 export function work(routing: WorkRouting, group: QueueGroupInfo, taker: WorkTaker, call: SessionCall): Work {
-  checkRelayLevel(routing.view);
+  checkReady(routing.view);
   return new RelayedWork(routing, group, taker, call);
 }
 

@@ -1,4 +1,5 @@
 /** Writes records for a client of any protocol, through whichever broker the client is connected to. */
+
 import { QuireError, toQuireError } from "../../../base/errors.ts";
 import { writeLimits } from "../../../base/limits.ts";
 import { checkTopicName } from "../../../base/names.ts";
@@ -14,7 +15,7 @@ import { awaitView } from "../await-view.ts";
 import { checkRecords, encodeBatches, invalidField, type PlainBatch, sizeLimitsFor } from "../encode-batch.ts";
 import type { PartitionRecords, PlainRecord, WrittenRecords } from "../plain-record.ts";
 import type { Routing } from "../routing.ts";
-import { checkRelayLevel } from "./relay-level.ts";
+import { checkReady } from "../topics.ts";
 import { PendingWrite, queuedPart } from "./write/pending-write.ts";
 import { encodedPart } from "./write/shared-batch.ts";
 import { type ChainLink, earlierWriteFailed, type WriteChain } from "./write/write-chain.ts";
@@ -167,7 +168,7 @@ function awaitQuota({ call, records }: Write): Promise<void> | undefined {
   });
 }
 
-/** Until then, the view may lack rules, partitions and the feature level. */
+/** Until then, the view may lack rules and partitions. */
 function awaitReadyView({ routing, call, endsIfStranded }: Write): Promise<void> | undefined {
   const { view, writer } = routing;
   if (view.ready) return undefined;
@@ -190,7 +191,7 @@ function awaitTopic({
   partition = 0,
   call,
 }: Write): Promise<unknown> | undefined {
-  checkRelayLevel(view);
+  checkReady(view);
   if (partition < 0) throw invalidField("partition", `is ${partition}; partitions are numbered from 0`);
   // A copy of the call, because the lookup asks the controller only once for each call, and a stream can last for
   // months.

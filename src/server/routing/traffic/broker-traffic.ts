@@ -6,7 +6,6 @@
  */
 
 import { murmur2 } from "../../../base/algorithms/murmur2.ts";
-import { features } from "../../../base/feature-level.ts";
 import type { Clock } from "../../../base/ports.ts";
 import type { Lane } from "../../../base/scheduler/scheduler.ts";
 import { runSliced, type Sliced, scan } from "../../../base/scheduler/sliced.ts";
@@ -84,7 +83,7 @@ export class BrokerTraffic {
     this.#options = options;
     this.book = new TrafficBook(options);
     // Brokers ask for themselves, and filter the answers for their caller.
-    const row = { feature: features.topicTraffic, writes: false, needs: () => [onCluster("alter")] };
+    const row = { writes: false, needs: () => [onCluster("alter")] };
     this.askMembers = options.peers.defineForBrokers({
       ...row,
       kind: "group-clients",

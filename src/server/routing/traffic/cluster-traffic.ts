@@ -6,7 +6,6 @@
 
 import { groupBy } from "../../../base/algorithms/group-by.ts";
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import { connectionLimits } from "../../../base/limits.ts";
 import { type PartyName, partyKey, type TopicParty } from "../../../base/traffic/topic-traffic.ts";
@@ -16,7 +15,6 @@ import { addPart, Largest, lagOf, type PartyRow, Sums } from "./party-rows.ts";
 
 /** Asks the brokers in several rounds. One that has not answered is left out of the later ones. */
 export class TrafficReports {
-  readonly outdated: readonly NodeId[];
   readonly unreported: NodeId[];
   readonly #routing: Pick<Routing, "view" | "clock" | "traffic">;
   readonly #context: CallContext;
@@ -27,12 +25,11 @@ export class TrafficReports {
     const others = view.brokers().flatMap(({ nodeId }) => (nodeId === view.self ? [] : nodeId));
     this.#routing = routing;
     this.#context = context;
-    this.outdated = !supports(view, features.topicTraffic) ? others : [];
-    this.unreported = others.filter((nodeId) => silent.includes(nodeId) && !this.outdated.includes(nodeId));
+    this.unreported = others.filter((nodeId) => silent.includes(nodeId));
   }
 
   get isComplete(): boolean {
-    return this.outdated.length + this.unreported.length === 0;
+    return this.unreported.length === 0;
   }
 
   async members(groups: readonly string[]): Promise<number[]> {
@@ -57,7 +54,7 @@ export class TrafficReports {
     const answers = await Promise.all(
       view.brokers().map(async ({ nodeId }): Promise<Answer[]> => {
         if (nodeId === view.self) return [await local(query)];
-        if (this.outdated.includes(nodeId) || this.unreported.includes(nodeId)) return [];
+        if (this.unreported.includes(nodeId)) return [];
         try {
           return [await remote(nodeId, query, call)];
         } catch {

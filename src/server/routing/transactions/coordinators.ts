@@ -5,10 +5,9 @@ import type { Routing } from "../routing.ts";
 /**
  * Creates the topic of the coordinators when a cluster has its first transaction.
  *
- * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY, and the errors of creating a topic
+ * @throws QuireError NOT_READY, and the errors of creating a topic
  */
 export async function ensureCoordinators(routing: Routing, context: CallContext): Promise<void> {
   if (routing.view.topic(COORDINATOR_TOPIC) !== undefined) return;
-  routing.transactions.checkEnabled();
   await routing.transactionCalls.ensureCoordinators(context);
 }

@@ -23,9 +23,8 @@ const UNDESCRIBED = { description: "", timeoutMs: 0 };
 
 /** Asks all brokers for their open transactions, and the coordinators for the descriptions of their producers. */
 export async function listTransactions(routing: Routing, context: CallContext): Promise<ListedTransactions> {
-  const { view, transactions } = routing;
+  const { view } = routing;
   checkReady(view);
-  transactions.checkEnabled();
   const soon: CallContext = { ...context, remainingMs: () => Math.min(REPORT_MS_MAX, context.remainingMs() * 0.4) };
   const brokers = view.brokers().map(({ nodeId }) => nodeId);
   const answers = await Promise.all(

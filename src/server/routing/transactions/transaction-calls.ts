@@ -2,7 +2,6 @@
 
 import type { Permission } from "../../../base/access/access.ts";
 import { unreachable } from "../../../base/assert.ts";
-import { features } from "../../../base/feature-level.ts";
 import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.ts";
 import type { TransactionRequest } from "../../../core/broker/transactions/transactions-port.ts";
 import { defineInternalTopic } from "../internal-topics.ts";
@@ -17,12 +16,7 @@ export const REQUESTS_PER_CALL = 250;
 export function defineTransactionCalls(routing: Routing) {
   const { peers, transactions } = routing;
   // Every request can be repeated.
-  const shared = {
-    rpc: "transactions",
-    feature: features.transactions,
-    subject: features.transactions.subject,
-    writes: false,
-  } as const;
+  const shared = { rpc: "transactions", writes: false } as const;
   return {
     partitions: peers.defineForPartitions<TransactionRequest, unknown>({
       kind: "partitions",
@@ -40,7 +34,6 @@ export function defineTransactionCalls(routing: Routing) {
     }),
     ensureCoordinators: defineInternalTopic(routing, {
       kind: "create-coordinators",
-      feature: features.transactions,
       name: COORDINATOR_TOPIC,
       partitions: COORDINATOR_PARTITIONS,
     }),

@@ -2,7 +2,6 @@
 
 import type { CallContext } from "../../../base/call-context.ts";
 import type { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import type { Term } from "../../../base/ids.ts";
 import { COORDINATOR_TOPIC, coordinatorOf } from "../../../base/topics/coordinator-topic.ts";
 import type { Ending, NamedInstance, Registration } from "../../../core/broker/transactions/transactions-port.ts";
@@ -33,11 +32,7 @@ export async function registerProducer(
     named === undefined
       ? (await ids.take(owner)).producerId
       : await ids.takeFor(coordinatorOf(named.producerId).partition, owner);
-  await askLeader(
-    routing,
-    { kind: "register", ...coordinatorOf(producerId), ...wanted, owner: recorded(routing, owner), producerId },
-    context,
-  );
+  await askLeader(routing, { kind: "register", ...coordinatorOf(producerId), ...wanted, producerId }, context);
   return producerId;
 }
 
@@ -74,19 +69,12 @@ export async function endTransaction(
       producerId,
       epoch,
       commit,
-      user: recorded(routing, ending.user),
+      user: ending.user,
       participants: [...new Set(ending.participants)],
     },
     context,
   );
 }
-
-/**
- * Returns the name of a user if coordinators may record it. A broker of an older release would ignore it, and decide
- * differently.
- */
-const recorded = ({ view }: Routing, user: string | undefined): string | undefined =>
-  supports(view, features.security) ? user : undefined;
 
 /** Whether an error of a commit proves that the transaction is aborted. */
 export const isCommitRefused = ({ reason }: QuireError): boolean =>

@@ -43,7 +43,7 @@ export const saltedHashOf = (
 export const isOfEmptyPassword = ({ hash, salt, digest }: SaltedHash): boolean =>
   saltedHashOf("", hash, salt).digest.equals(digest);
 
-/** From feature level 10 on. `mosquitto-6` is SHA-512 of password and salt; `mosquitto-7-N` is N rounds of PBKDF2. */
+/** `mosquitto-6` is SHA-512 of password and salt; `mosquitto-7-N` is N rounds of PBKDF2. */
 export interface MosquittoHash extends Omit<SaltedHash, "hash"> {
   readonly hash: `mosquitto-${string}`;
 }

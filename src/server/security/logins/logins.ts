@@ -1,6 +1,5 @@
 import { unreachable } from "../../../base/assert.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import type { Clock, ClusterTime, Logger, Metrics } from "../../../base/ports.ts";
 import { metadataNotRead } from "../../../base/refusals.ts";
 import type { Lane } from "../../../base/scheduler/scheduler.ts";
@@ -27,7 +26,7 @@ import { sourceOf } from "./source-of.ts";
 import { accessKeyLogin, certificateLogin, type Identities, passwordKey, tokenLogin } from "./stored-logins.ts";
 
 export interface LoginsOptions {
-  readonly view: Pick<ClusterView, "self" | "ready" | "access" | "featureLevel">;
+  readonly view: Pick<ClusterView, "self" | "ready" | "access">;
   /** Brings `view.access` up to date. Resolves with false if the controller does not confirm that it is. */
   readonly catchUp: () => Promise<boolean>;
   /** Sends a command of the broker itself to the controller. Without it, imported passwords are never replaced. */
@@ -136,10 +135,7 @@ export class Logins {
           : this.#passwords.cached(credentials, connection);
       case "certificate":
         if (credentials.role === undefined) return certificateLogin(this.#identities, credentials);
-        // Below this level, no rule can lock a device out.
-        return !supports(this.#options.view, features.mqtt)
-          ? undefined
-          : new DeviceLogin(this.#identities, credentials, credentials.role);
+        return new DeviceLogin(this.#identities, credentials, credentials.role);
       case "token":
         return "signedMs" in credentials
           ? accessKeyLogin(this.#identities, credentials)
@@ -259,10 +255,6 @@ function unknownCredentials(credentials: Credentials): QuireError {
       'the access key or its secret is wrong, or was revoked; "quire token create --access-key" creates one',
     );
   if (credentials.kind !== "certificate") return credentialsRefused("the API token is wrong or was revoked");
-  if (credentials.role !== undefined)
-    return credentialsRefused(
-      `devices need feature level ${features.mqtt.level}; upgrade all brokers, then run: quire cluster upgrade`,
-    );
   return credentialsRefused(
     `the certificate names the user ${JSON.stringify(credentials.user)}, which does not exist; create the user first`,
   );

@@ -13,10 +13,7 @@ export interface HistoryRecorderOptions {
   readonly history: History;
   readonly view: Pick<ClusterView, "ready" | "controller" | "self">;
   readonly snapshot: () => Promise<Snapshot>;
-  /**
-   * Requests a page of another broker's history. Fails if the broker does not answer, or runs a release without
-   * histories.
-   */
+  /** Requests a page of another broker's history. Fails if the broker does not answer. */
   readonly ask: (broker: NodeId, query: HistoryQuery) => Promise<readonly SubjectValues[]>;
   /** Called with the state of each recorded step. */
   readonly onRecorded?: (snapshot: Snapshot) => void;

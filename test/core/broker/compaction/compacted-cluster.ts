@@ -1,5 +1,4 @@
 import { gzipSync } from "node:zlib";
-import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import { nodeId, offset } from "../../../../src/base/ids.ts";
 import { MIB } from "../../../../src/base/limits.ts";
 import { noOpMetrics, silentLogger } from "../../../../src/base/ports.ts";
@@ -64,7 +63,6 @@ export class CompactedCluster {
   #leader: LocalReplica | undefined;
 
   private constructor() {
-    this.#view.featureLevel = NEWEST_FEATURE_LEVEL;
     this.dataPlane = new LocalDataPlane({
       scheduler: new Scheduler(this.clock),
       ...noQueues,

@@ -1,5 +1,4 @@
 import { QuireError } from "../../../../src/base/errors.ts";
-import { features } from "../../../../src/base/feature-level.ts";
 import { logIndex, offset, type ReplicaSetId, term } from "../../../../src/base/ids.ts";
 import { MIB } from "../../../../src/base/limits.ts";
 import { noOpMetrics } from "../../../../src/base/ports.ts";
@@ -15,6 +14,7 @@ import { AbortedOffsets } from "../../../../src/core/broker/transactions/partici
 import type { AskLeaders, TransactionRequest } from "../../../../src/core/broker/transactions/transactions-port.ts";
 import type { TopicPartition } from "../../../../src/core/cluster/view.ts";
 import { type Committed, EntryKind, type Placed, type Proposal } from "../../../../src/core/replica/replica-ports.ts";
+import { offerKafkaBatch } from "../../../../src/protocols/kafka/listener/records/offer-kafka-batch.ts";
 import { holdInTransaction } from "../../../../src/protocols/kafka/state/groups/hold-in-transaction.ts";
 import { kafkaGroupsOf } from "../../../../src/protocols/kafka/state/groups/local-kafka-groups.ts";
 import { attachGroups } from "../../../protocols/kafka/state/groups/attach-groups.ts";
@@ -22,6 +22,7 @@ import { FakeClock } from "../../../support/fake-clock.ts";
 import { FakeGroupsView } from "../../../support/fake-groups-view.ts";
 import { FakeReplica } from "../../../support/fake-replica.ts";
 import { FakeView } from "../../../support/fake-view.ts";
+import { kafkaBatch, kafkaRecord, recordsOfKafkaBatch } from "../../../support/kafka-records.ts";
 import { noQueues } from "../../../support/no-queues.ts";
 import { wallTime } from "../../../support/wall-time.ts";
 import { SeededRandom } from "../../consensus/seeded-random.ts";
@@ -104,10 +105,9 @@ export class ShakenBroker {
   /** The coordinator in `COORDINATOR` has the multiples of 6. */
   #lastId = 0;
 
-  constructor(seed = 1, featureLevel = features.kafka.level) {
+  constructor(seed = 1) {
     this.random = new SeededRandom(seed);
     this.clock.soon = (run) => void this.#soon.push(run);
-    this.#view.featureLevel = featureLevel;
     for (const topic of [
       this.#view.addTopic("orders", 2),
       this.#view.addTopic(COORDINATOR_TOPIC),
@@ -183,15 +183,11 @@ export class ShakenBroker {
     baseSequence: number,
     text: string,
   ): Promise<ProduceResult> {
-    const body = Buffer.from(text);
-    const header = plainHeader(body, { recordCount: 1, baseTimestampMs: 0, maxTimestampMs: 0 });
     const batch = {
-      ...header,
+      ...offerKafkaBatch(kafkaBatch([kafkaRecord("key", text, 0)])),
       producerId,
       producerEpoch,
       baseSequence,
-      body,
-      kafka: { largestBytes: 1, firstKeyless: -1 },
     };
     const request: ProduceRequest = {
       ...at,
@@ -226,13 +222,13 @@ export class ShakenBroker {
     return found.isHeld ? "held" : "committed";
   }
 
-  /** Returns the texts of the batches that are not aborted. */
+  /** Returns the texts of the records that are not aborted. */
   texts(at: TopicPartition): string[] {
     const { applied, machine } = this.replica(at);
     const kept = applied.filter(
       ({ kind, baseOffset }) => kind === EntryKind.records && !machine.stateOf(AbortedOffsets).has(baseOffset),
     );
-    return kept.map(({ body }) => body.toString());
+    return kept.flatMap(({ body }) => recordsOfKafkaBatch(body).map(({ value }) => String(value)));
   }
 
   elect(at: TopicPartition): void {

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.ts";
-import { features } from "../../../../src/base/feature-level.ts";
 import { EntryKind } from "../../../../src/base/records/entry-kind.ts";
 import { transactionName } from "../../../../src/base/transaction-id.ts";
 import { decodeSteps } from "../../../../src/core/broker/formats/steps-codec.ts";
@@ -143,7 +142,7 @@ test("with lost, late and repeated messages, elections and rival instances, each
   const outcomes = new Set<string>();
   for (let seed = 1; seed <= 2 * SEEDS; seed++) {
     const isKafka4 = seed % 2 === 0;
-    const broker = new ShakenBroker(seed, isKafka4 ? features.transactionEpochs.level : undefined);
+    const broker = new ShakenBroker(seed);
     const clients = [
       new Client(broker, "a", "one", isKafka4),
       new Client(broker, "b", "one", seed % 4 === 0),

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.ts";
-import { features } from "../../../../src/base/feature-level.ts";
 import { term } from "../../../../src/base/ids.ts";
 import { limits } from "../../../../src/base/limits.ts";
 import { Compression, plainHeader } from "../../../../src/base/records/record-batch.ts";
@@ -31,17 +30,14 @@ test("batches that arrive while an entry is written become one entry, and each g
   assert.equal(dataPlane.traffic.get(replica.replicaSetId)?.recordsIn, 7);
 });
 
-test("a batch does not wait if no entry is being written, with acks=none, or below the feature level", () => {
-  const { replica, view, send, answers, entries } = busyLeader();
+test("a batch does not wait if no entry is being written, or with acks=none", () => {
+  const { replica, send, answers, entries } = busyLeader();
   replica.syncAll();
   send(from(7, 0));
   assert.deepEqual(entries(), [[2]]);
   send(from(8, 0));
   send(batchOf(["c"]), { acks: "none" });
   assert.deepEqual([entries(), answers[2]], [[[2], [2, 1]], -1]);
-  view.featureLevel = features.mergedBatches.level - 1;
-  send(from(9, 0));
-  assert.deepEqual(entries(), [[2], [2, 1], [2]]);
 });
 
 test("a retry gets the offset of its part: while it waits, and from a later leader that has restored a snapshot", () => {
@@ -63,7 +59,6 @@ test("a batch that cannot be merged is written unchanged, after those that waite
   const others = {
     large: batchOf(["x".repeat(limits.mergedPartBytes)]),
     compressed: batchOf(["x"], { compression: Compression.gzip }),
-    "of Kafka": batchOf(["x"], { kafka: { largestBytes: 1, firstKeyless: 0 } }),
     malformed: batchOf(["x"], { crc32: plainHeader(malformed).crc32, body: malformed }),
     "of another priority": batchOf(["x"], { priority: 1 }),
     "of another time": batchOf(["x"], { baseTimestampMs: later, maxTimestampMs: later }),

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import type { QuireError } from "../../../../src/base/errors.ts";
-import { features } from "../../../../src/base/feature-level.ts";
 import type { DataPlaneOptions } from "../../../../src/core/broker/data-plane.ts";
 import type { OfferedBatch, ProduceRequest, ProduceResult } from "../../../../src/core/broker/data-plane-port.ts";
 import { partsOf } from "../../../../src/core/broker/formats/merged-index.ts";
@@ -8,11 +7,10 @@ import { batchOf } from "../../../support/batches.ts";
 import { AT, fixture } from "../fixture.ts";
 
 /** A leader that is writing an entry with the record at offset 0. Its rounds do not wait for the end of the turn. */
-export function busyLeader(change: Partial<DataPlaneOptions> = {}, featureLevel = features.mergedBatches.level) {
+export function busyLeader(change: Partial<DataPlaneOptions> = {}) {
   const scene = fixture(change);
   const { dataPlane, replica, view, clock } = scene;
   clock.soon = (run) => run();
-  view.featureLevel = featureLevel;
   replica.commitsAtOnce = false;
   dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch: batchOf(["first"]) }, () => {});
   /** The offset or the reason of the refusal for each sent batch; undefined until it is answered. */

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.ts";
-import { features } from "../../../../src/base/feature-level.ts";
 import { term } from "../../../../src/base/ids.ts";
 import { limits } from "../../../../src/base/limits.ts";
 import type { EndAppend } from "../../../../src/base/scheduler/append-window.ts";
@@ -17,7 +16,6 @@ import { fixture } from "../fixture.ts";
 /** A broker that leads three topics with syncs and one without. Its clock stands still, so no timer fires. */
 function leader() {
   const { clock, view, replicas, dataPlane } = fixture();
-  view.featureLevel = features.mergedBatches.level;
   const lead = (topic: string, flush = "batch") => {
     const info = view.addTopic(topic);
     Object.assign(info, { settings: { ...info.settings, flush } });

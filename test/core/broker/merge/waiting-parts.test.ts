@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { crc32 } from "node:zlib";
-import { features } from "../../../../src/base/feature-level.ts";
 import { term } from "../../../../src/base/ids.ts";
 import { limits } from "../../../../src/base/limits.ts";
 import { BodyFormat, type Frame, isCompressed } from "../../../../src/base/records/frame.ts";
@@ -48,11 +47,8 @@ const KINDS = [
   ...(["none", "gzip", "lz4", "zstd"] as const).map((name) => (records: KafkaRecord[]) => ofQuire(records, name)),
 ];
 
-function framesOf(
-  batches: readonly OfferedBatch[],
-  { batchBytesMax = limits.batchBytes as number, level = features.mergedKinds.level } = {},
-): Frame[] {
-  const { replica, send } = busyLeader({ batchBytesMax }, level);
+function framesOf(batches: readonly OfferedBatch[], { batchBytesMax = limits.batchBytes as number } = {}): Frame[] {
+  const { replica, send } = busyLeader({ batchBytesMax });
   for (const batch of batches) send(batch);
   replica.syncAll();
   return replica.frames.slice(1);
@@ -166,13 +162,8 @@ test("records that grow in their conversion stay within the limit for batches", 
   );
 });
 
-test("below their feature level, Kafka batches and compressed batches are not merged", () => {
-  for (const part of [ofKafka(TEXT), ofQuire(TEXT, "gzip")])
-    assert.equal(framesOf([part, part], { level: features.mergedKinds.level - 1 }).length, 2);
-});
-
 test("a later leader recognises Kafka's retries, also if a sequence wraps or an epoch begins within the entry", () => {
-  const { replica, send, answers, entries } = busyLeader({}, features.mergedKinds.level);
+  const { replica, send, answers, entries } = busyLeader();
   const producers = [
     [8, 0, 0],
     [7, 0, 2 ** 31 - 1],
@@ -192,7 +183,7 @@ test("a later leader recognises Kafka's retries, also if a sequence wraps or an 
 test("batches with append times share the latest one, which their producers are told", async () => {
   const records = [kafkaRecord("a", "b", 5), kafkaRecord("c", "d", 900)];
   for (const other of [ofKafka(records, { packing: "gzip" }), ofQuire(records, "none")]) {
-    const { replica, topic, clock, send, results } = busyLeader({}, features.mergedKinds.level);
+    const { replica, topic, clock, send, results } = busyLeader();
     Object.assign(topic, { settings: { ...topic.settings, timestampType: "append" } });
     send(ofKafka(records));
     await clock.advance(7);

@@ -106,11 +106,11 @@ test("a snapshot restores the offsets, and an empty one the state before the fir
   assert.deepEqual([copy.nextOffset, copy.logStartOffset()], [0, 0]);
 });
 
-test("a snapshot has the bytes that commit 3cdeabf writes, and restores the producers and group offsets", () => {
+test("a snapshot of commit 3cdeabf restores the producers and group offsets", () => {
   const state = stateWithModules();
-  assert.equal(state.snapshot().toString("hex"), SNAPSHOT_OF_3CDEABF);
   const copy = new PartitionState(installedModules);
   copy.restore(Buffer.from(SNAPSHOT_OF_3CDEABF, "hex"));
+  assert.deepEqual(copy.snapshot(), state.snapshot());
   const producers = copy.stateOf(ProducerTable);
   assert.equal(producers.timeMs, 5_000);
   assert.deepEqual(producers.get(7), {
@@ -127,7 +127,7 @@ test("a snapshot has the bytes that commit 3cdeabf writes, and restores the prod
 
 test("a snapshot without module state has the offsets only, and clears the state that was there", () => {
   const plain = stateWithFourRecords().snapshot();
-  assert.equal(plain.length, 22);
+  assert.equal(plain.length, 25);
   const state = stateWithModules();
   state.restore(plain);
   assert.deepEqual(
@@ -137,33 +137,23 @@ test("a snapshot without module state has the offsets only, and clears the state
   assert.deepEqual(state.snapshot(), plain);
 });
 
-test("snapshots have version 2 from the first entry of version 2 on, also after a restore", () => {
-  const state = stateWithModules();
-  apply(state, { kind: EntryKind.noOp }, 2);
-  const snapshot = state.snapshot();
+test("a snapshot has version 2, also if all its entries had version 1", () => {
+  const snapshot = stateWithModules().snapshot();
   assert.equal(snapshot[0], 2);
   assert.deepEqual(
     [snapshot.readUInt16LE(1), snapshot.readUInt16LE(3), snapshot.readUInt32LE(5)],
     [1, 1, 16],
     "tag, version and length of a section",
   );
-  const copy = new PartitionState(installedModules);
-  copy.restore(snapshot);
-  apply(copy, { kind: EntryKind.noOp }, 1);
-  assert.deepEqual(copy.snapshot(), snapshot);
-  assert.equal(copy.blank()[0], 1);
-  copy.restore(copy.blank());
-  assert.equal(copy.snapshot()[0], 1);
 });
 
 test("a snapshot of a newer version, or with a newer section, is refused", async () => {
   const state = stateWithFourRecords();
   const refuses = async (snapshot: Buffer): Promise<unknown> =>
     refusal("UNSUPPORTED", () => new PartitionState(installedModules).restore(snapshot));
-  const version1 = state.snapshot();
+  const version1 = Buffer.from(SNAPSHOT_OF_3CDEABF, "hex");
   await refuses(Buffer.concat([Buffer.of(3), version1.subarray(1)]));
   await refuses(Buffer.concat([version1, Buffer.of(9, 1, 0, 0, 0, 0)]));
-  apply(state, { kind: EntryKind.noOp }, 2);
   const version2 = state.snapshot();
   await refuses(Buffer.concat([version2, Buffer.of(9, 0, 1, 0, 1, 0, 0, 0, 0)]));
   await refuses(Buffer.concat([version2, Buffer.of(2, 0, 2, 0, 0, 0, 0, 0)]));

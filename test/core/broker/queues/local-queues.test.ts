@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../../src/base/feature-level.ts";
 import { METADATA_REPLICA_SET } from "../../../../src/base/ids.ts";
 import { defaultQueueSettings } from "../../../../src/base/queues/queue-settings.ts";
 import { Queues } from "../../../../src/core/cluster/metadata/queues.ts";
@@ -27,7 +26,6 @@ function withManyTopics() {
     },
   });
   view.addTopics(Array.from({ length: TOPICS }, (_, at) => `idle-${at}`));
-  view.featureLevel = features.queues.level;
   counts.lookups = 0;
   view.changed();
   return { queues: dataPlane.queues, view, counts, replace: (next: Queues) => (queues = next) };
@@ -77,7 +75,6 @@ test("a leader with old metadata starts its schedules when changes of other topi
   queues.restore({ queues: { nextId: 4, version: 4, groups: [other], schedules: [schedule] } });
   // The former leader had one more change when it ended a deleted schedule.
   await dataPlane.queues.led(AT).writer.write({ kind: "end-schedule", schedule: 1, version: 5 });
-  view.featureLevel = features.queues.level;
   view.changed();
   await settle();
   assert.equal(dataPlane.queues.led(AT).hasSchedules, false);

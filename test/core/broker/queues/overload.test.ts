@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { QuireError } from "../../../../src/base/errors.ts";
-import { features } from "../../../../src/base/feature-level.ts";
 import { NO_JOB_OPTIONS } from "../../../../src/base/queues/job-options.ts";
 import { defaultQueueSettings } from "../../../../src/base/queues/queue-settings.ts";
 import { Queues } from "../../../../src/core/cluster/metadata/queues.ts";
@@ -25,7 +24,6 @@ function overloaded(hasGroup: boolean): (priority: number) => QuireError | undef
   };
   queues.restore({ queues: { nextId: 2, version: 1, groups: hasGroup ? [group] : [], schedules: [] } });
   const { dataPlane, view, replica } = fixture({ queues: () => queues, inflightBytesMax: 100 * BATCH.body.length });
-  view.featureLevel = features.queues.level;
   replica.commitsAtOnce = false;
   return (priority) => {
     let refusal: QuireError | undefined;

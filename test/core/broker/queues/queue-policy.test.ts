@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { QuireError } from "../../../../src/base/errors.ts";
-import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import { defaultQueueSettings } from "../../../../src/base/queues/queue-settings.ts";
 import type { ServedQueue } from "../../../../src/base/queues/served-queue.ts";
 import { plainHeader } from "../../../../src/base/records/record-batch.ts";
@@ -24,7 +23,6 @@ const SERVED: ServedQueue = {
 async function given(queuePolicies: QueuePolicies) {
   let queues = new Queues();
   const { dataPlane, view } = fixture({ queues: () => queues, queuePolicies });
-  view.featureLevel = NEWEST_FEATURE_LEVEL;
   const configure = async (served?: ServedQueue): Promise<void> => {
     const group = {
       id: GROUP,

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../../src/base/feature-level.ts";
 import { offset } from "../../../../src/base/ids.ts";
 import { AT, fixture } from "../fixture.ts";
 
@@ -11,19 +10,12 @@ function follower() {
   const { view, replica, topic, dataPlane } = fixture();
   const self = view.broker(view.self) ?? assert.fail();
   Object.assign(self, { rack: NEAR.rack });
-  view.featureLevel = features.followerReads.level;
   const { replicaId } = topic.assignments[0]?.replicas[0] ?? assert.fail();
   Object.assign(replica, { replicaId, role: "follower", serving: false, isInStep: true });
   const open = (): void => dataPlane.reader(NEAR, offset(0)).close();
   open();
   return { view, replica, dataPlane, open };
 }
-
-test("a follower serves no reader while the cluster may have brokers of an earlier release", () => {
-  const { view, open } = follower();
-  view.featureLevel -= 1;
-  assert.throws(open, REFUSED);
-});
 
 test("a replica that the metadata does not assign to the partition serves no reader", () => {
   const { replica, open } = follower();

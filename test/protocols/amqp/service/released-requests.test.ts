@@ -3,14 +3,14 @@ import { defineAmqpCalls } from "../../../../src/protocols/amqp/service/topology
 import { UsageLimits } from "../../../../src/protocols/amqp/service/usage-limits.ts";
 import { checkPeerTable } from "../../../support/peer-table.ts";
 
-test("AMQP's requests between brokers keep their JSON, route, feature level and permissions", () =>
+test("AMQP's requests between brokers keep their JSON, route and permissions", () =>
   checkPeerTable(
     defineAmqpCalls,
     `
-operations {"kind":"change-amqp","command":{}} | controller | writes | 9 | alter cluster
-operations {"kind":"amqp-version","holder":2} | controller | reads | 9 | describe cluster
-operations {"kind":"amqp-leases","holders":[2]} | controller | reads | 10 | describe cluster
-operations {"kind":"await-amqp-version","version":3} | broker | reads | 10 | describe cluster
+operations {"kind":"change-amqp","command":{}} | controller | writes | alter cluster
+operations {"kind":"amqp-version","holder":2} | controller | reads | describe cluster
+operations {"kind":"amqp-leases","holders":[2]} | controller | reads | describe cluster
+operations {"kind":"await-amqp-version","version":3} | broker | reads | describe cluster
 `,
   ));
 
@@ -18,6 +18,6 @@ test("the request for a broker's share of a limit keeps them too", () =>
   checkPeerTable(
     (routing) => new UsageLimits(routing),
     `
-operations {"kind":"amqp-usage","counted":{"of":"user channels","name":"ann"}} | broker | reads | 10 | describe cluster
+operations {"kind":"amqp-usage","counted":{"of":"user channels","name":"ann"}} | broker | reads | describe cluster
 `,
   ));

@@ -4,7 +4,6 @@ import { createMethodTable } from "../../../../src/api/method-table.ts";
 import { InvariantError } from "../../../../src/base/assert.ts";
 import { type CallContext, ownCall } from "../../../../src/base/call-context.ts";
 import { QuireError, toQuireError } from "../../../../src/base/errors.ts";
-import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import { nodeId } from "../../../../src/base/ids.ts";
 import { onTopic } from "../../../../src/server/routing/needs.ts";
 import { Lines } from "../../../../src/server/routing/peers/lines.ts";
@@ -35,7 +34,6 @@ function defineGreeting(
   const define = ({ peers, view, queuesAdmin }: Routing) =>
     peers.define({
       kind: "greet",
-      feature: { level: NEWEST_FEATURE_LEVEL },
       to: "controller",
       writes: true,
       needs: ({ topic }) => [onTopic("alter", topic)],
@@ -80,7 +78,6 @@ test("the receiver refuses a request whose user lacks a permission of the row", 
   const answered: number[] = [];
   const row = {
     kind: "greet",
-    feature: { level: 1 },
     writes: true,
     needs: ({ topic }: typeof NEWS) => [onTopic("alter", topic)],
   };
@@ -92,15 +89,6 @@ test("the receiver refuses a request whose user lacks a permission of the row", 
   await ask(nodeId(2), NEWS, as("root"));
   assert.deepEqual(answered, [2]);
 });
-
-test("a request is not sent below its feature level", () =>
-  Scenario.run(async (scenario) => {
-    const featureLevel = NEWEST_FEATURE_LEVEL + 1;
-    const { ask, answered, controller } = defineGreeting(scenario, { feature: { level: featureLevel } });
-    await assert.rejects(ask(NEWS, call), { reason: "FEATURE_LEVEL_UNSUPPORTED", details: { featureLevel } });
-    await assert.rejects(ask.at(controller, NEWS, call), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
-    assert.deepEqual(answered, []);
-  }));
 
 for (const named of [false, true]) {
   test(`a write to ${named ? "a named broker" : "the controller"} whose answer is lost has an unknown outcome, and is not repeated`, () =>
@@ -137,7 +125,7 @@ test("requests to partitions travel over a line only if all of a call are freque
     type Request = { readonly topic: string; readonly partition: number; readonly isSmall: boolean };
     const define = ({ peers, view }: Routing) =>
       peers.defineForPartitions<Request, number>({
-        ...{ kind: "locate", feature: { level: NEWEST_FEATURE_LEVEL }, writes: false },
+        ...{ kind: "locate", writes: false },
         isFrequent: ({ isSmall }) => isSmall,
         requestsPerCall: () => 10,
         needs: () => [],
@@ -192,7 +180,6 @@ test("a broker refuses a request and a stream of an unknown kind, and keeps runn
       const ask = one.peers.defineForBrokers({
         kind: "greet",
         rpc,
-        feature: { level: 1 },
         writes: false,
         needs: () => [],
         answer() {},
@@ -230,7 +217,6 @@ test("a broken invariant fails the whole call for several partitions, and a refu
     const broken = toQuireError(new InvariantError("broken"));
     peers.defineForPartitions({
       kind: "fail",
-      feature: { level: 1 },
       writes: false,
       needs: () => [],
       requestsPerCall: () => 1,

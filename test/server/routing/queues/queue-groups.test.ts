@@ -1,10 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { ownCall } from "../../../../src/base/call-context.ts";
-import { features } from "../../../../src/base/feature-level.ts";
-import { configureQueue } from "../../../../src/server/routing/queues/queue-groups.ts";
 import { clusterWithTopic } from "../../../testing/support.ts";
-import { linkBrokers } from "../linked-brokers.ts";
 
 /** Starts a cluster in which each broker leads a partition of a queue group. */
 async function spreadQueue(t: TestContext) {
@@ -59,16 +55,4 @@ test("a group can be created while a partition has no leader", async (t) => {
   await topic.queue("group").create();
 
   assert.equal((await topic.queue("group").describe()).unreportedPartitions, 1);
-});
-
-test("a filter is refused while a leader of an earlier release could ignore it", async (t) => {
-  const { view, routing } = linkBrokers(t).asked;
-  view.featureLevel = features.filters.level - 1;
-  const request = { topic: "orders", name: "eu", create: "earliest", settings: { filter: { key: "eu.#" } } } as const;
-  const context = ownCall(() => 60_000);
-
-  await assert.rejects(configureQueue(routing, request, context), {
-    reason: "FEATURE_LEVEL_UNSUPPORTED",
-    message: /filters need feature level 9/,
-  });
 });

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { toQuireError } from "../../../../src/base/errors.ts";
-import { features } from "../../../../src/base/feature-level.ts";
 import { MIB } from "../../../../src/base/limits.ts";
 import { createRouting } from "../../../../src/server/routing/create-routing.ts";
 import type { FollowedBatches } from "../../../../src/server/routing/streams/follow/feed-reader.ts";
@@ -31,7 +30,6 @@ export function startBrokers(context: TestContext, partitions = 1) {
   const clock = new FakeClock();
   const start = (nodeId: number) => {
     const broker = createLocalBroker(context, { nodeId, clock });
-    broker.view.featureLevel = features.relay.level;
     broker.view.addTopic("orders", partitions);
     return broker;
   };

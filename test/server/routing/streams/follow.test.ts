@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../../src/base/feature-level.ts";
 import { compileFilter } from "../../../../src/base/filters/compile-filter.ts";
 import { offset } from "../../../../src/base/ids.ts";
 import { MIB } from "../../../../src/base/limits.ts";
@@ -139,16 +138,14 @@ test("a quota paces a reader", async (context) => {
   assert.deepEqual(seen.offsets, range(0, 100));
 });
 
-test("a missing topic or partition and a low feature level are refused", async (context) => {
-  const { routing, call, view } = startBrokers(context);
+test("a missing topic or partition is refused", async (context) => {
+  const { routing, call } = startBrokers(context);
   await assert.rejects(follow(routing, { ...ORDERS, topic: "other" }, EARLIEST, call).next(MIB), {
     reason: "TOPIC_NOT_FOUND",
   });
   await assert.rejects(follow(routing, { ...ORDERS, partition: 1 }, EARLIEST, call).next(MIB), {
     reason: "PARTITION_NOT_FOUND",
   });
-  view.featureLevel = features.relay.level - 1;
-  await assert.rejects(follow(routing, ORDERS, EARLIEST, call).next(MIB), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
 });
 
 test("a reader waits for a leader for ever, unless its broker has lost the controller too", async (context) => {

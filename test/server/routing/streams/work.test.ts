@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.ts";
-import { features } from "../../../../src/base/feature-level.ts";
 import { relayedWorkLimits } from "../../../../src/base/limits.ts";
 import { Scheduler } from "../../../../src/base/scheduler/scheduler.ts";
 import { systemRandom } from "../../../../src/base/system-ports.ts";
@@ -120,7 +119,6 @@ async function start(
 ) {
   const clock = new FakeClock(1_000);
   const view = new FakeView(1);
-  view.featureLevel = features.relay.level;
   view.addTopic("jobs", 2);
   const lead = (partition: number, nodeId: number): void => view.setLeader({ topic: "jobs", partition }, nodeId, 1);
   for (const partition of [0, 1]) lead(partition, partition + 2);
@@ -404,14 +402,4 @@ test("a quota holds back credit, so that the jobs stay free for other workers", 
 
   assert.ok(delivered >= 8 && delivered <= 16, `${delivered} jobs in 5 seconds`);
   assert.deepEqual(credits(), [0, 0]);
-});
-
-test("a cluster below the feature level refuses the worker", async () => {
-  const prepare = (_: Session, view: FakeView): void =>
-    void Object.assign(view, { featureLevel: features.relay.level - 1 });
-
-  await assert.rejects(start(1, { prepare }), {
-    reason: "FEATURE_LEVEL_UNSUPPORTED",
-    message: /quire cluster upgrade/,
-  });
 });

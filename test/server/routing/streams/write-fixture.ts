@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { QuireError, toQuireError } from "../../../../src/base/errors.ts";
-import { features } from "../../../../src/base/feature-level.ts";
 import { NoAnswerError } from "../../../../src/base/no-answer-error.ts";
 import { EntryKind } from "../../../../src/base/records/entry-kind.ts";
 import type { ProduceRequest } from "../../../../src/core/broker/data-plane-port.ts";
@@ -37,7 +36,6 @@ export const recordOf = (value: string, more: Partial<PlainRecord> = {}): PlainR
 export function writeFixture(context: TestContext, settings: Partial<WriterSettings> = {}) {
   const { asked, leader, replicas } = linkBrokers(context);
   const { view } = asked;
-  view.featureLevel = features.relay.level;
   const clock = new FakeClock();
   const attempts: Attempt[] = [];
   const relay: WriteRelay = {

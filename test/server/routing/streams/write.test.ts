@@ -269,8 +269,6 @@ test("a bad write is refused before it is queued", async (context) => {
   const { settings } = view.addTopic("orders", 2);
   view.addTopic("orders", 2, { settings: { ...settings, cleanup: "compact" } });
   assert.equal(await send("no key"), "INVALID_FIELD");
-  view.featureLevel -= 1;
-  assert.equal(await send("a"), "FEATURE_LEVEL_UNSUPPORTED");
   assert.equal(writer.bytes, 0);
 });
 

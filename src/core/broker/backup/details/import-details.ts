@@ -131,7 +131,7 @@ async function importPostponements(
     if (options?.isDuplicate !== true)
       jobs.push({
         ...job,
-        priority: finePriorityOf(options, partition.services.view),
+        priority: finePriorityOf(options),
         key: state.isOrdered ? (options?.key ?? batch.key(at)) : 0,
       });
   }

@@ -1,8 +1,7 @@
 /**
  * The state that handlers leave on unfinished jobs: attempts with the time of the next one, and pauses of tenants.
  *
- * Postponements have pages of their own, so that a reader can leave them out for a target below feature level 10. They
- * have no error texts, which would multiply their size.
+ * Postponements have pages of their own. They have no error texts, which would multiply their size.
  */
 import { backupLimits } from "../../../../base/limits.ts";
 import type { ByteReader, ByteWriter } from "../../formats/bytes.ts";

@@ -12,7 +12,7 @@ export const COPIED_EPOCH = -1;
 /** The first text of an `origins` entry whose second text is a milestone. No origin is empty. */
 export const MILESTONE_MARK = "";
 
-/** Returns the texts of the `origins` entry that makes a copy of an attached partition. From feature level 10 on. */
+/** Returns the texts of the `origins` entry that makes a copy of an attached partition. */
 export const adoptionOf = (origin: string, attachedEnd: number): string[] => [
   MILESTONE_MARK,
   "",

@@ -4,10 +4,7 @@ import type { Settlement } from "../queues-port.ts";
 import type { GroupState } from "../state/group-state.ts";
 import type { DispatcherGroup } from "./dispatcher-group.ts";
 
-/**
- * A worker whose event loop is blocked, that is older than release 0.4.0, or whose protocol has no such request, does
- * not answer.
- */
+/** A worker whose event loop is blocked, or whose protocol has no such request, does not answer. */
 const ANSWER_MS_MAX = 500;
 
 /**

@@ -1,5 +1,4 @@
 import { LazyMap } from "../../../../base/algorithms/lazy-map.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { isStrict } from "../../../../base/queues/queue-settings.ts";
 import { OffsetSet } from "../../formats/offset-set.ts";
 import type { LedQueuePartition } from "../leader/led-partition.ts";
@@ -181,9 +180,8 @@ export class GroupLeases {
     if (followers !== undefined) this.#followers = followers;
     else if (!waits && this.#followers !== undefined) this.#followers.push(() => deliver(NONE));
     else if (!waits) deliver(NONE);
-    const { view, nowMs, clock } = partition.services;
-    const time = group.info.settings.rateMax > 0 &&
-      supports(view, features.rateMemory) && { startMs: nowMs() || clock.wallMs() };
+    const { nowMs, clock } = partition.services;
+    const time = group.info.settings.rateMax > 0 && { startMs: nowMs() || clock.wallMs() };
     const tenantStartMs = draft.tenants.length > 0 ? rememberedStart(this.#parts) : undefined;
     const step = {
       kind: "grant",
@@ -245,7 +243,7 @@ export class GroupLeases {
     let left = parts.length;
     const retries =
       outcome === "fail" ? (state.leases.get(lease)?.retries ?? this.#proposedRetries.get(lease)) : undefined;
-    const reported = reportedBy(settlement, this.#parts.partition.services.view.featureLevel);
+    const reported = reportedBy(settlement);
     // A worker sends credit with its results. A success waits one turn, to share the entry of the grant that follows.
     // It does not linger, because it may free a key or a permit.
     const joinsGrant = outcome === "done" && !isUrgent && isStrict(settings) && this.#parts.mayGrant();

@@ -321,7 +321,7 @@ export class JobFinder {
         );
       else
         this.#add(
-          { offset, priority: finePriorityOf(job, this.#partition.services.view), key: job.key, tenant: job.tenant },
+          { offset, priority: finePriorityOf(job), key: job.key, tenant: job.tenant },
           this.#waitsUntil(job.dueMs, nowMs),
           false,
           this.#keys.fingerprintOf(batch, at),

@@ -1,4 +1,3 @@
-import { features, supports } from "../../../../base/feature-level.ts";
 import { HASH_WORDS, KeyHash, newKeySecret } from "../../compaction/key-hash.ts";
 import { readableOffset } from "../../readable-range.ts";
 import { type JobBatch, type JobRecords, withRecord } from "../leader/job-batch.ts";
@@ -47,16 +46,9 @@ export class KeyReader {
     this.#parts = parts;
   }
 
-  get isEnabled(): boolean {
-    return this.#parts.state.isOrdered && supports(this.#parts.partition.services.view, features.distinctKeys);
-  }
-
-  /**
-   * Returns the fingerprint of a record's key. The record must be readable. Returns `UNKNOWN` unless the reader
-   * `isEnabled`.
-   */
+  /** Returns the fingerprint of a record's key, or `UNKNOWN` in a group without order. The record must be readable. */
   fingerprintOf(records: JobRecords, position: number): number {
-    if (!this.isEnabled) return UNKNOWN;
+    if (!this.#parts.state.isOrdered) return UNKNOWN;
     const { services } = this.#parts.partition;
     const bytes = records.slice(position, position);
     const cursor = services.records.cursor(bytes);
@@ -72,7 +64,7 @@ export class KeyReader {
     const { keys } = waitlists;
     const loaded = this.#loaded;
     this.#loaded = undefined;
-    if (keys.asked.size === 0 || this.#reading !== "no" || !this.isEnabled) return;
+    if (keys.asked.size === 0 || this.#reading !== "no" || !this.#parts.state.isOrdered) return;
     // A restore adds dead letters before their records.
     const end = readableOffset(partition.replica);
     for (let left = JOBS_PER_SLICE; !unfit.isFull; left--) {

@@ -1,4 +1,3 @@
-import { features, supports } from "../../../../base/feature-level.ts";
 import { MIB, queueLimits } from "../../../../base/limits.ts";
 import { type FlowRelative, flowLimits } from "../../../../base/queues/flow-link.ts";
 import { isUntouchedCopy } from "../../copies/state/is-untouched-copy.ts";
@@ -93,8 +92,8 @@ export class FlowRunner implements FlowObserver {
 
   /** Must be called before the dispatcher of a deleted group is removed. */
   nameGroups(): void {
-    const { state, services, writer, isLed } = this.#partition;
-    if (!isLed || !supports(services.view, features.wholeFlows)) return;
+    const { state, writer, isLed } = this.#partition;
+    if (!isLed) return;
     for (const [group, dispatcher] of this.#dispatchers) {
       if (state.flowEntries.groupNames.present.has(group) || this.#named.has(dispatcher)) continue;
       this.#named.add(dispatcher);

@@ -2,15 +2,13 @@ import type { JobEnd } from "./flow-job.ts";
 
 export type ChildEnd = readonly [parentOffset: number, position: number, end: JobEnd];
 
-/** The steps of flows. From feature level 9 on. */
+/** The steps of flows. */
 export type FlowStep =
   /** Tells parents how children have ended. A parent whose last child passes is due at `nowMs`. */
   | { readonly kind: "flow-ends"; readonly nowMs: number; readonly ends: readonly ChildEnd[] }
   | { readonly kind: "flow-forget"; readonly offsets: readonly number[] };
 
-/**
- * Adds what the source of this copy knows. `rows` is the result of `encodeFlowJobs` in base64. From feature level 9 on.
- */
+/** Adds what the source of this copy knows. `rows` is the result of `encodeFlowJobs` in base64. */
 export interface ImportFlowsStep {
   readonly kind: "import-flows";
   readonly nowMs: number;
@@ -21,7 +19,6 @@ export interface ImportFlowsStep {
 
 export type TailJob = readonly [offset: number, priority: number, expiresMs: number, key: number, tenant: number];
 
-/** From feature level 10 on. */
 export type BacklogStep =
   /** Precedes the first jobs of a restore. Without it, copied jobs for which there is no room are left out. */
   | { readonly kind: "flow-backlog" }
@@ -30,7 +27,6 @@ export type BacklogStep =
   /** Takes jobs out of the backlog. `rows` is as in `ImportFlowsStep`, and lacks the jobs whose records are deleted. */
   | { readonly kind: "flow-load"; readonly nowMs: number; readonly offsets: readonly number[]; readonly rows: string };
 
-/** From feature level 10 on. */
 export interface NameGroupStep {
   readonly kind: "name-group";
   readonly group: number;

@@ -1,7 +1,4 @@
-/**
- * The requests about flows that the leader of a partition answers. They are plain data, so JSON can carry them. From
- * feature level 9 on.
- */
+/** The requests about flows that the leader of a partition answers. They are plain data, so JSON can carry them. */
 
 import { KIB } from "../../../../base/limits.ts";
 import type { FlowLink, FlowRelative } from "../../../../base/queues/flow-link.ts";

@@ -20,7 +20,7 @@ const DELETED_MAX = 1_000;
 
 /**
  * Tells a deleted group from one that has not begun yet. Links have only its name, which the cluster metadata loses
- * with the group. Empty below feature level 10.
+ * with the group.
  */
 export class GroupNames {
   /** By the id of the group. */

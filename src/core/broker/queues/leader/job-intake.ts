@@ -1,8 +1,6 @@
 import { crc32 } from "../../../../base/algorithms/crc32.ts";
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { limits, queueLimits } from "../../../../base/limits.ts";
-import { storesDemotions } from "../../../../base/queues/fine-priority.ts";
 import { flowLimits } from "../../../../base/queues/flow-link.ts";
 import {
   type BatchJob,
@@ -16,7 +14,7 @@ import {
   PROTOCOL_NAMES,
 } from "../../../../base/queues/job-options.ts";
 import { Compression, type RecordIndex } from "../../../../base/records/record-batch.ts";
-import { jobAlreadyExists, requireFeature } from "../../../../base/refusals.ts";
+import { jobAlreadyExists } from "../../../../base/refusals.ts";
 import { excessBytesOf } from "../../../../base/topics/size-limits.ts";
 import type { OfferedBatch, PreparedRequest } from "../../data-plane-port.ts";
 import { encodeJobIndex, type IndexedJob, type Occurrence } from "../../formats/job-index.ts";
@@ -49,9 +47,8 @@ export interface IndexedBatch {
 }
 
 /**
- * A duplicate, and its original that is not applied yet. A duplicate of an ancestor's job names itself, because
- * released clients combine `duplicateOf` with the record's partition, where the ancestor's offset would name another
- * job.
+ * A duplicate, and its original that is not applied yet. A duplicate of an ancestor's job names itself, because clients
+ * combine `duplicateOf` with the record's partition, where the ancestor's offset would name another job.
  */
 type Repetition = readonly [duplicate: { position: number; originalOffset: number }, original: PlacedId | undefined];
 
@@ -98,8 +95,6 @@ export class JobIntake {
     const ids = new BatchIds(this.#partition, this.#groups, this.#unappliedIds, owner);
     const duplicates: Duplicate[] = [];
     const repetitions: Repetition[] = [];
-    // Older brokers ignore the check. Leaving it out while the level is unknown would split a tenant in two.
-    const storesChecks = !services.view.ready || supports(services.view, features.jobFeatures);
     const jobs = given.map(({ position, keyHash: hash, options }): IndexedJob => {
       const { priority, delayMs, deliverAtMs, expiresAtMs, jobId, deduplicateMs, tenant, ttlMs } =
         options ?? NO_JOB_OPTIONS;
@@ -115,15 +110,14 @@ export class JobIntake {
             : Math.min((dueMs || nowMs) + ttlMs, expiresAtMs || Number.POSITIVE_INFINITY),
         key: keys?.[position] ?? (hash ? keyHash(hash) : 0),
         tenant: hashOfTenant(tenantId),
-        tenantCheck: storesChecks ? checkOfTenant(tenantId) : 0,
+        tenantCheck: checkOfTenant(tenantId),
         jobId,
         uniqueUntilMs: options?.idMode ? 0 : nowMs + (deduplicateMs || queueLimits.deduplicateMs),
         isDuplicate: false,
       };
       if (options !== null && hasJobFeatures(options)) Object.assign(job, this.#featuresOf(options));
-      if (options?.demotion && storesDemotions(services.view)) Object.assign(job, { demotion: options.demotion });
+      if (options?.demotion) Object.assign(job, { demotion: options.demotion });
       if (jobId === "") return job;
-      if (isTransactional) requireFeature(services.view, features.jobFeatures, "job ids in transactions need");
       const older = this.#inheritedJobs(inherited, jobId);
       if (options?.idMode === IdMode.recall) return ids.recall(job, older);
       const { originalOffset, original, inheritedOriginal, replaces, skippedBy, rivals, replacesInherited } = ids.judge(
@@ -218,7 +212,6 @@ export class JobIntake {
     retryDelayMsMax = 0,
     flow,
   }: JobOptions): Partial<IndexedJob> {
-    requireFeature(this.#partition.services.view, features.jobFeatures);
     const retries =
       failuresMax + retryDelayMsMin + retryDelayMsMax === 0
         ? undefined

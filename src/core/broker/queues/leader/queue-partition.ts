@@ -83,7 +83,7 @@ export class QueuePartition implements LedQueuePartition {
     this.replica = replica;
     this.state = replica.machine.stateOf(QueueState);
     this.services = services;
-    this.writer = new QueueWriter(this.#leadership, this.state, services, () => this.#wake());
+    this.writer = new QueueWriter(this.#leadership, this.state, services.clock, () => this.#wake());
     this.batches = new JobBatches(replica, this.state, services, this.writer);
     this.#owner = owner;
     this.#sweeper = new Sweeper(this);

@@ -11,11 +11,6 @@ import { encodeSteps, type QueueStep } from "../state/queue-steps.ts";
 
 export type StepOutcome = StepDone<StepResult>;
 
-interface WriterServices {
-  readonly clock: Clock;
-  readonly view: { readonly featureLevel: number };
-}
-
 /**
  * A step for which nobody waits is held back for this time, so that it shares an entry with other steps. A round of
  * replication costs more than many jobs.
@@ -66,15 +61,10 @@ export class QueueWriter extends StepWriter<QueueStep, StepResult> {
   #lastBatchMs = Number.NEGATIVE_INFINITY;
   #previousBatchMs = Number.NEGATIVE_INFINITY;
 
-  constructor(
-    leadership: Pick<Leadership, "isLed" | "propose">,
-    state: QueueState,
-    { clock, view }: WriterServices,
-    resumed: () => void,
-  ) {
+  constructor(leadership: Pick<Leadership, "isLed" | "propose">, state: QueueState, clock: Clock, resumed: () => void) {
     super(leadership, clock, {
       kind: EntryKind.queueSteps,
-      encode: (steps) => encodeSteps(steps, view.featureLevel),
+      encode: encodeSteps,
       results: () => state.results,
       sizeOf: bytesAtMost,
       entrySize: ENTRY_BYTES,

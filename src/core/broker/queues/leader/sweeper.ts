@@ -1,4 +1,3 @@
-import { features, supports } from "../../../../base/feature-level.ts";
 import { queueLimits } from "../../../../base/limits.ts";
 import { type MarkPage, readPage } from "../state/marks.ts";
 import { UNDELAYED_MARKS_MAX } from "../state/note-jobs.ts";
@@ -127,10 +126,7 @@ export class Sweeper {
     const isNearLimit = state.jobIds.size >= (1 - IDS_PART_MIN_NEAR_LIMIT) * queueLimits.jobIdsPerPartition;
     const partMin = isNearLimit ? IDS_PART_MIN_NEAR_LIMIT : REMOVABLE_PART_MIN;
     // A retried dead letter needs its id again, but dead letters must not hold up senders.
-    const keepsDead =
-      !isNearLimit &&
-      [...state.groups.values()].some(({ dead }) => dead.offsets.size > 0) &&
-      supports(services.view, features.jobFeatures);
+    const keepsDead = !isNearLimit && [...state.groups.values()].some(({ dead }) => dead.offsets.size > 0);
     const part = state.jobIds.removablePart(state.keepsJobId(nowMs, replica.logStartOffset, keepsDead));
     return part >= partMin ? { kind: "sweep-ids", nowMs, ...(keepsDead && { keepsDead }) } : undefined;
   }

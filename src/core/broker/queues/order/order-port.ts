@@ -28,7 +28,7 @@ export type HeldKeysAnswer =
       readonly version: string;
       /** Absent if the descendant obeys this version already. */
       readonly held?: string;
-      /** Both come with `held`, unless they are empty. Release 0.4.0 ignores them, so late jobs go first there. */
+      /** Both come with `held`, unless they are empty. */
       readonly late?: readonly LateKey[];
       /**
        * The held keys whose next jobs wait for a late job of an older partition. If all keys are held, its absence
@@ -53,7 +53,7 @@ export interface DueJobsRequest {
 export interface DueJobs {
   readonly waiting: number;
   readonly running: number;
-  /** See `ConsumerRules.isSerial`. Absent in the answer of release 0.4.0. */
+  /** See `ConsumerRules.isSerial`. */
   readonly isSerial?: boolean;
 }
 

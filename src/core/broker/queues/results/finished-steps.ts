@@ -7,7 +7,7 @@ export interface Keeping {
   readonly version: number;
 }
 
-/** The steps about the finished jobs of a group. From feature level 9 on. */
+/** The steps about the finished jobs of a group. */
 export type FinishedStep = { readonly group: number } & (
   | (Keeping & { readonly kind: "keep-finished" })
   /** Drops the pages whose time is over. */

@@ -25,9 +25,7 @@ export class FinishedStores implements StoreOwner {
     this.#state = state;
   }
 
-  /**
-   * The ids of the groups with a store. Undefined without any, so that snapshots stay the same below feature level 9.
-   */
+  /** The ids of the groups with a store. Undefined without any. */
   get groups(): number[] | undefined {
     const ids = [...this.#state.groups].filter(([, group]) => group.finished !== undefined).map(([id]) => id);
     return ids.length === 0 ? undefined : ids;

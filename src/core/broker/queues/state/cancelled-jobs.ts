@@ -16,10 +16,7 @@ const CANCELLED_MAX = queueLimits.marksPerPartition;
 /** In place of the id of a group that only the former cluster had. */
 const INHERITED = 0;
 
-/**
- * The cancelled and drained jobs of a tiered partition. They travel through the store by the name of their group. Empty
- * below feature level 10.
- */
+/** The cancelled and drained jobs of a tiered partition. They travel through the store by the name of their group. */
 export class CancelledJobs {
   /** Rises with each change that needs a new manifest. */
   changes = 0;

@@ -198,7 +198,7 @@ export class GroupState {
 
   write(writer: ByteWriter): void {
     const leases = [...this.leases.values()].map((lease) => lease.save());
-    // The fields of feature level 9 are left out until they are used, so that snapshots stay the same below it.
+    // These fields are left out until they are used, which keeps snapshots small.
     const totals = { ...this.totals, skipped: this.totals.skipped || undefined };
     const newer = {
       stacks: this.stacks?.save(),

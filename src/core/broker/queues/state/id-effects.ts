@@ -14,14 +14,13 @@ type Ranges = readonly (readonly [from: number, to: number])[];
 export interface SavedIdEffects {
   readonly replaced: string;
   readonly deferred: [number, IdEffect][];
-  /** From feature level 10 on. */
   readonly owed?: [number, Places][] | undefined;
 }
 
 /** Beyond this number, the oldest replaced records are forgotten, and a new group runs them. */
 const REPLACED_MAX = queueLimits.marksPerPartition;
 
-/** The replicated state of unique and replacing jobs in one partition. Empty below feature level 9. */
+/** The replicated state of unique and replacing jobs in one partition. */
 export class IdEffects {
   /** The replaced records that a group is still running, or that a new group would find. */
   readonly replaced = new OffsetSet();

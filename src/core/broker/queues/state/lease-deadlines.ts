@@ -1,4 +1,4 @@
-/** A deadline as the log stores it. Feature level 9. */
+/** A deadline as the log stores it. */
 export interface Deadline {
   /** In the time by which jobs are due; 0 if that was unknown. */
   readonly untilMs: number;

@@ -8,10 +8,7 @@ export interface Descendant {
   readonly fence: number;
 }
 
-/**
- * The steps of an ordered group or a served queue in a topic that has grown; see order/README.md. From feature level 10
- * on.
- */
+/** The steps of an ordered group or a served queue in a topic that has grown; see order/README.md. */
 export type OrderStep =
   /** From now on, a job before the fence needs its key from this descendant. */
   | { readonly kind: "share-keys"; readonly group: number; readonly descendant: Descendant }

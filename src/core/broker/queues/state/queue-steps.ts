@@ -3,14 +3,13 @@
  * as JSON, with `offsets` as differences. A step is checked when it is applied, because other steps may have been
  * applied since the leader chose it. It then skips the offsets that it does not fit.
  *
- * From feature level 10 on, an entry with tenants or packed results has version 2. A zero byte and its columns
+ * An entry with tenants or packed results has version 2, unless release 0.3.0 wrote it. A zero byte and its columns
  * (`step-columns.ts`) then follow the JSON, which never contains such a byte.
  *
  * Steps are JSON because V8 parses a thousand jobs faster than a decoder in JavaScript. Tenants and results are binary
  * because large numbers and base64 are slow.
  */
 
-import { features, supports } from "../../../../base/feature-level.ts";
 import type { JobResults } from "../../../../base/queues/job-results.ts";
 import { ByteReader, ByteWriter, fromDifferences, toDifferences } from "../../formats/bytes.ts";
 import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.ts";
@@ -66,13 +65,11 @@ export interface GrantStep {
   readonly offsets: readonly number[];
   readonly priorities?: readonly number[] | undefined;
   readonly keys?: readonly number[] | undefined;
-  /** The time of the grant, in a group with a rate. From feature level 9 on. */
+  /** The time of the grant, in a group with a rate. Absent in entries of release 0.2.0. */
   readonly startMs?: number;
-  /** From feature level 9 on. */
   readonly retries?: readonly OwnRetries[] | undefined;
   /**
    * In a group with limits for each tenant: the tenant of each job, and the time of the grant if their rate is slow.
-   * From feature level 9 on.
    */
   readonly tenants?: readonly number[] | undefined;
   readonly tenantStartMs?: number | undefined;
@@ -100,14 +97,14 @@ export interface SettleStep {
   readonly dueMs?: number;
   /** With `done`, why the jobs have no results. */
   readonly error?: string;
-  /** With `done`, in the order of `offsets`. From feature level 9 on, like `stack`. */
+  /** With `done`, in the order of `offsets`. */
   readonly results?: JobResults;
   readonly stack?: string;
   /** Set if the jobs become dead letters instead of waiting again. */
   readonly deadReason?: DeadReason;
   /** Whether an earlier leader may have sent the lease without committing it. */
   readonly mayBeUncommitted?: boolean;
-  /** Whether a success is still accepted, as it is after `lost`. From feature level 9 on. */
+  /** Whether a success is still accepted, as it is after `lost`. */
   readonly awaitsResult?: boolean;
 }
 
@@ -117,7 +114,7 @@ interface JobsStep<Kind> {
   readonly offsets: readonly number[];
 }
 
-/** Changes the dead letters that hold keys as the source of this copy has done. From feature level 9 on. */
+/** Changes the dead letters that hold keys as the source of this copy has done. */
 export interface FollowDeadStep {
   readonly kind: "follow-dead";
   readonly group: number;
@@ -135,7 +132,7 @@ export interface CopiedAttempts
   readonly mayExpire: boolean;
 }
 
-/** Gives waiting jobs the histories that they have in the source of this copy. From feature level 10 on. */
+/** Gives waiting jobs the histories that they have in the source of this copy. */
 export interface FollowAttemptsStep {
   readonly kind: "follow-attempts";
   readonly group: number;
@@ -144,7 +141,7 @@ export interface FollowAttemptsStep {
 
 /**
  * Finishes untouched records that do not match the filter of the group, and notes how far the leader has examined the
- * log. From feature level 9 on.
+ * log.
  */
 export interface FilterStep {
   readonly kind: "filter";
@@ -157,11 +154,11 @@ export interface FilterStep {
 }
 
 interface Kept {
-  /** The name of the group in `CancelledJobs`. From feature level 10 on. */
+  /** The name of the group in `CancelledJobs`. */
   readonly keptAs?: string;
 }
 
-/** Applies the record index of a batch that came from the object store. From feature level 10 on. */
+/** Applies the record index of a batch that came from the object store. */
 export interface IndexAttachedStep {
   readonly kind: "index-attached";
   /**
@@ -180,14 +177,11 @@ export type GroupStep =
   | SettleStep
   | FilterStep
   | DeadlineStep
-  /** Finishes waiting jobs without running them. `discarded` exists from feature level 9 on. */
+  /** Finishes waiting jobs without running them. */
   | (JobsStep<"skip"> & { readonly why: "duplicate" | "expired" | "discarded" })
   /** Makes waiting jobs dead letters. */
   | (JobsStep<"condemn"> & { readonly reason: DeadReason; readonly error: string })
-  /**
-   * Finishes dead letters that their topic has acknowledged. With `forgets`, from feature level 9 on, the group does
-   * not list them.
-   */
+  /** Finishes dead letters that their topic has acknowledged. With `forgets`, the group does not list them. */
   | (JobsStep<"bury"> & { readonly holdsKeys: boolean; readonly forgets?: boolean })
   /** Lets dead letters wait again. */
   | (JobsStep<"revive"> & { readonly priorities: readonly number[]; readonly keys: readonly number[] })
@@ -195,40 +189,37 @@ export type GroupStep =
   | JobsStep<"forget">
   /** Finishes waiting jobs. A running job is finished when its lease ends. */
   | (JobsStep<"cancel"> & Kept)
-  /** Gives waiting jobs a history with another due time. From feature level 9 on. */
+  /** Gives waiting jobs a history with another due time. */
   | (JobsStep<"reschedule"> & {
       readonly dueMs: number;
       readonly priority: number;
       readonly key: number;
-      /** A job without attempts gives up its key, like one that no worker has fetched. From feature level 10 on. */
+      /**
+       * A job without attempts gives up its key, like one that no worker has fetched. Absent in entries of release
+       * 0.3.0.
+       */
       readonly forgetsRelease?: true;
     })
-  /**
-   * Counts the jobs before an offset as done, because they are finished in the source of this copy. From feature level
-   * 6 on.
-   */
+  /** Counts the jobs before an offset as done, because they are finished in the source of this copy. */
   | {
       readonly kind: "follow";
       readonly group: number;
       readonly before: number;
-      /** The start and the end of each further range of such jobs, in rising order. From feature level 9 on. */
+      /** The start and the end of each further range of such jobs, in rising order. */
       readonly offsets?: readonly number[];
     }
   | FollowDeadStep
   | FollowAttemptsStep
   | TenantStep
   | OrderStep
-  /**
-   * Finishes jobs whose records a restore will append. From feature level 6 on. `from`, of level 10, includes the
-   * attached records from that offset on.
-   */
+  /** Finishes jobs whose records a restore will append. `from` includes the attached records from that offset on. */
   | (FinishedJobs & { readonly kind: "restore"; readonly group: number; readonly from?: number })
   /** Discards all jobs that wait. */
   | ({ readonly kind: "drain"; readonly group: number } & Kept);
 
 /**
  * Discards the dead letters of a range, and its jobs that are due by `dueByMs`, unless a worker has used the group
- * again. From feature level 9 on.
+ * again.
  */
 export interface AbandonStep {
   readonly kind: "abandon";
@@ -248,9 +239,9 @@ export type QueueStep =
   | AbandonStep
   | IndexAttachedStep
   | ServedStep
-  /** Sets `GroupState.unusedSinceMs` and `unusedUntilMs`. From feature level 9 on. */
+  /** Sets `GroupState.unusedSinceMs` and `unusedUntilMs`. */
   | { readonly kind: "unused"; readonly group: number; readonly sinceMs: number; readonly untilMs: number }
-  /** With `offset`, a group from `earliest` skips the records before it. That field is from feature level 9 on. */
+  /** With `offset`, a group from `earliest` skips the records before it. */
   | (Kept & {
       readonly kind: "begin";
       readonly group: number;
@@ -265,24 +256,23 @@ export type QueueStep =
    */
   | { readonly kind: "sweep"; readonly from: number; readonly to: number; readonly dueByMs?: number }
   /**
-   * Removes the job ids of finished records whose deduplication has ended. With `keepsDead`, from feature level 9 on,
-   * not those of dead letters.
+   * Removes the job ids of finished records whose deduplication has ended. With `keepsDead`, not those of dead letters.
    */
   | { readonly kind: "sweep-ids"; readonly nowMs: number; readonly keepsDead?: boolean }
-  /** Replaces these jobs, because a descendant has committed their successors. From feature level 10 on. */
+  /** Replaces these jobs, because a descendant has committed their successors. */
   | { readonly kind: "replace"; readonly offsets: readonly number[] }
-  /** The ancestors have replaced the jobs that these records name. From feature level 10 on. */
+  /** The ancestors have replaced the jobs that these records name. */
   | { readonly kind: "replaced-inherited"; readonly offsets: readonly number[] }
   /** Discards everything about the records before an offset, because an operator deletes them. */
   | { readonly kind: "purge"; readonly before: number }
   /**
    * Forgets offsets whose records compaction had removed before a group began. `offsets` has the start and the end of
-   * each range. From feature level 6 on.
+   * each range.
    */
   | {
       readonly kind: "omit";
       readonly offsets: readonly number[];
-      /** The records exist, and only the object store knows that they are aborted. From feature level 9 on. */
+      /** The records exist, and only the object store knows that they are aborted. */
       readonly areAborted?: true;
     }
   | PassScheduleStep
@@ -300,10 +290,9 @@ const mapOffsets = (step: QueueStep, map: (offsets: readonly number[]) => number
     ? { ...step, offsets: map(step.offsets) }
     : step;
 
-export function encodeSteps(steps: readonly QueueStep[], featureLevel = 0): Buffer {
+export function encodeSteps(steps: readonly QueueStep[]): Buffer {
   const shortened = steps.map((step) => mapOffsets(step, toDifferences));
-  if (!supports(featureLevel, features.stepColumns) || !steps.some(hasColumn))
-    return Buffer.from(String.fromCharCode(VERSION) + JSON.stringify(shortened));
+  if (!steps.some(hasColumn)) return Buffer.from(String.fromCharCode(VERSION) + JSON.stringify(shortened));
   const columns = new ByteWriter();
   const json = JSON.stringify(shortened.map((step) => writeColumn(step, columns)));
   return Buffer.concat([Buffer.from(`${String.fromCharCode(VERSION_WITH_COLUMNS)}${json}\0`), columns.written]);

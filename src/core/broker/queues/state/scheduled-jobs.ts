@@ -1,7 +1,4 @@
-/**
- * Notes that a schedule appends nothing for now. From its first such step on, the state follows its last job. From
- * feature level 9 on.
- */
+/** Notes that a schedule appends nothing for now. From its first such step on, the state follows its last job. */
 export interface PassScheduleStep {
   readonly kind: "pass-schedule";
   readonly schedule: number;
@@ -17,10 +14,7 @@ export interface ScheduledJob {
   readonly heldSinceMs?: number | undefined;
 }
 
-/**
- * The last job of each schedule that has asked for it, by the schedule's id. Other schedules have none, so snapshots
- * stay the same below feature level 9.
- */
+/** The last job of each schedule that has asked for it, by the schedule's id. Other schedules have none. */
 export class ScheduledJobs extends Map<number, ScheduledJob> {
   passed({ schedule, heldMs }: PassScheduleStep): void {
     const job = this.get(schedule);

@@ -13,22 +13,22 @@ export interface Closure {
   readonly ready: number;
 }
 
-/** The steps of a group that serves a queue (`QueueGroupInfo.amqp`). From feature level 9 on. */
+/** The steps of a group that serves a queue (`QueueGroupInfo.amqp`). */
 export type ServedStep = {
   readonly group: number;
 } /** Creates `GroupState.served`, like each of the other steps. */ & (
   | { readonly kind: "serve-amqp" }
-  /** Refused if the new or a present consumer is exclusive. `autoDelete` needs feature level 10. */
+  /** Refused if the new or a present consumer is exclusive. */
   | ({ readonly kind: "join"; readonly worker: string; readonly autoDelete?: true } & ConsumerTerms)
   | { readonly kind: "leave"; readonly worker: string }
   | ({ readonly kind: "horizon" } & Horizons)
-  /** Final. From feature level 10 on. */
+  /** Final. */
   | { readonly kind: "close"; readonly closure: Closure }
 );
 
 /**
- * Offsets by `FinePriority`. A missing one is 0. An array, unless it has a demotion, which needs feature level 10: an
- * array would then consist of hundreds of zeros.
+ * Offsets by `FinePriority`. A missing one is 0. An array, unless it has a demotion: an array would then consist of
+ * hundreds of zeros.
  */
 export type Horizon = Readonly<Record<number, number>>;
 

@@ -29,10 +29,7 @@ export interface TriedJob {
   readonly isCancelled: boolean;
   /** Set while the job waits to be written to the dead-letter topic. */
   readonly deadReason: DeadReason | undefined;
-  /**
-   * Whether the history comes from the source of this copy, and no worker has had the job here. From feature level 10
-   * on.
-   */
+  /** Whether the history comes from the source of this copy, and no worker has had the job here. */
   readonly isCopied?: boolean;
 }
 

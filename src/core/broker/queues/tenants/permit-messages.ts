@@ -1,10 +1,10 @@
-/** The messages between the partitions of a group and its `TenantAllocator`. From feature level 9 on. */
+/** The messages between the partitions of a group and its `TenantAllocator`. */
 import type { TenantLimits } from "../../../../base/queues/tenant-limits.ts";
 import { ByteReader, ByteWriter } from "../../formats/bytes.ts";
 
 /**
  * Rows of numbers in base64, because JSON takes several times as long for the ids of tenants. They are doubles, or,
- * after `SHORT` and from feature level 10 on, signed numbers of `bytes.ts`.
+ * after `SHORT`, signed numbers of `bytes.ts`.
  */
 type Rows = string;
 
@@ -18,7 +18,7 @@ export interface TenantReport {
   readonly session: number;
   /** Counts the reports of a session from 0. A report is repeated unchanged until it is answered. */
   readonly sequence: number;
-  /** The term of the allocator that has answered the previous report. The field has its released name. */
+  /** The term of the allocator that has answered the previous report. */
   readonly lender: number;
   /** The `signatureOf` the limits that the partition knows. */
   readonly limits: string;

@@ -1,5 +1,4 @@
 import { NO_FLOAT64S } from "../../../../base/empty-arrays.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { queueLimits } from "../../../../base/limits.ts";
 import { type TenantLimits, tenantLimitsOf } from "../../../../base/queues/tenant-limits.ts";
 import type { DispatcherGroup } from "../dispatch/dispatcher-group.ts";
@@ -150,7 +149,7 @@ export class TenantGate implements TenantObserver {
       limits: signatureOf(this.#limits),
       isComplete: session.timed.length === 0 && session.owedClaims <= 0,
       times: packRows(times),
-      claims: supports(services.view, features.shortClaims) ? packShortRows(claims) : packRows(claims),
+      claims: packShortRows(claims),
     };
     return { report: session.unanswered, rows: timeRows + claimRows };
   }

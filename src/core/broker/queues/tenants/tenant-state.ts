@@ -2,7 +2,6 @@ import type { ByteReader, ByteWriter } from "../../formats/bytes.ts";
 import { readRows } from "./permit-messages.ts";
 import { NO_ROW, TenantTable } from "./tenant-table.ts";
 
-/** From feature level 9 on. */
 export type TenantStep =
   /** A pause is never shortened. */
   | {

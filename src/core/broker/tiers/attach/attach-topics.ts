@@ -1,8 +1,7 @@
 import { Slots, withSlot } from "../../../../base/algorithms/slots.ts";
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { StoreFailures } from "../../../../base/store-failures.ts";
-import { fencesWithin, WITHOUT_FENCES } from "../../../../base/topics/growth-steps.ts";
+import { fencesWithin } from "../../../../base/topics/growth-steps.ts";
 import { majority } from "../../../../base/topics/quorum-settings.ts";
 import type {
   AttachedPartition,
@@ -95,7 +94,7 @@ async function attach(services: OwnerServices, claimant: Claimant, request: Atta
   const { growths, ...stored } = newestTopic(topicId, [...found.values()]);
   const seeded = Array.from({ length: stored.partitions }, (_, partition) => {
     const former = present?.assignments[partition];
-    return seedOf(partition, found.get(partition) ?? NOT_FOUND, view, former && view.leader(former.replicaSetId)?.term);
+    return seedOf(partition, found.get(partition) ?? NOT_FOUND, former && view.leader(former.replicaSetId)?.term);
   });
   const partitions = seeded.map(({ extent }) => extent);
   if (wasPresent)
@@ -120,10 +119,9 @@ async function attach(services: OwnerServices, claimant: Claimant, request: Atta
   };
   const version = Math.max(stored.version, present?.version ?? 0) + 1;
   const settings = { tiered: false, ...stored.settings, ...request.retention };
-  const grown = !supports(view, features.growth) ? undefined : fencesWithin({ growths }, partitions);
   const topic = {
     ...stored,
-    ...grown,
+    ...fencesWithin({ growths }, partitions),
     ...quorums,
     name,
     version,
@@ -135,22 +133,15 @@ async function attach(services: OwnerServices, claimant: Claimant, request: Atta
     const expiry = readOnly || manifest === undefined ? "" : await expiryWarning(services, topic, manifest, extent);
     return {
       ...extent,
-      warning: [extent.warning, expiry, fenceWarning(growths, extent, view)].filter(Boolean).join("; "),
+      warning: [extent.warning, expiry, fenceWarning(growths, extent)].filter(Boolean).join("; "),
     };
   });
   await metadata.attach({ topic, seeds: seeded.map(({ seed }) => seed), replaces: present, validateOnly });
   return { name, replicas, wasPresent, replacesReadOnly: present !== undefined, partitions: warned };
 }
 
-function fenceWarning(
-  growths: Manifest["topic"]["growths"],
-  { partition, endOffset }: AttachedPartition,
-  { featureLevel }: { readonly featureLevel: number },
-): string {
+function fenceWarning(growths: Manifest["topic"]["growths"], { partition, endOffset }: AttachedPartition): string {
   const fence = growths?.findLast(({ from }) => partition < from)?.fences[partition];
-  if (fence === undefined) return "";
-  if (!supports(featureLevel, features.growth))
-    return `its fence needs feature level ${features.growth.level} and is left out, ${WITHOUT_FENCES}`;
   return (fence ?? 0) > endOffset ? `it ends before its fence at offset ${fence}, so moved keys may lack records` : "";
 }
 

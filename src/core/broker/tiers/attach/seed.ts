@@ -5,7 +5,6 @@
 
 import { deflateSync } from "node:zlib";
 import { sumOf } from "../../../../base/algorithms/sum-of.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { offset } from "../../../../base/ids.ts";
 import type { AttachedPartition, Seed } from "../../../../base/topics/stored-topics.ts";
 import { ChunkDirectory } from "../../compaction/chunk-directory.ts";
@@ -30,12 +29,7 @@ interface Seeded {
 }
 
 /** @param termMin a term that clients may know from an earlier partition of this name */
-export function seedOf(
-  partition: number,
-  { intact, damaged }: FoundManifest,
-  { featureLevel }: { readonly featureLevel: number },
-  termMin = 0,
-): Seeded {
+export function seedOf(partition: number, { intact, damaged }: FoundManifest, termMin = 0): Seeded {
   if (intact === undefined) {
     const warning =
       `${damaged === undefined ? "it has no manifest" : `${damaged} is damaged`}, so it begins empty; ` +
@@ -71,13 +65,12 @@ export function seedOf(
     lineage,
     attachedThrough: index,
   } satisfies Partial<TierState>);
-  const withdrawn = supports(featureLevel, features.attachedJobs) ? manifest.withdrawn : undefined;
+  const { withdrawn } = manifest;
   if (withdrawn !== undefined) restoreWithdrawn(state.stateOf(QueueState), withdrawn, endOffset);
-  if (supports(featureLevel, features.attachedJobs))
-    state.stateOf(TierState).attached = {
-      endOffset,
-      clusterId: (parseName(parts.at(-1)?.name ?? "") ?? named).clusterId,
-    };
+  state.stateOf(TierState).attached = {
+    endOffset,
+    clusterId: (parseName(parts.at(-1)?.name ?? "") ?? named).clusterId,
+  };
   state.beginAt({ logStartOffset: offset(startOffset), nextOffset: offset(endOffset) });
   const unstoredFrom = Math.max(parts.at(-1)?.endOffset ?? logStartOffset, directory.compactedTo);
   const warnings = [

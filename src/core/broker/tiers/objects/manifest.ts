@@ -25,7 +25,6 @@ export interface Manifest {
   /** The snapshot sections of `ChunkDirectory` and `AbortedOffsets`, in base64. */
   readonly chunks: string | undefined;
   readonly aborted: string | undefined;
-  /** From feature level 10 on. */
   readonly withdrawn?: WithdrawnJobs | undefined;
 }
 

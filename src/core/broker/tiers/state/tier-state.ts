@@ -55,7 +55,10 @@ export class TierState implements ModuleState {
   lineage: Readonly<Record<number, number>> = {};
   /** The entries through this log index came from the store. Their producer ids may have been given out again. */
   attachedThrough = 0;
-  /** The offset after those entries, and the cluster that wrote the last of them. From feature level 10 on. */
+  /**
+   * The offset after those entries, and the cluster that wrote the last of them. Absent if release 0.3.0 has attached
+   * them.
+   */
   attached: { readonly endOffset: number; readonly clusterId: string } | undefined = undefined;
   /**
    * Through this entry and before this offset, only the objects know which transactions were aborted. The state forgets

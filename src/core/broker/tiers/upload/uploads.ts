@@ -1,5 +1,4 @@
 import { crc32 } from "../../../../base/algorithms/crc32.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { offset } from "../../../../base/ids.ts";
 import { isStoreFailure, StoreFull } from "../../../../base/store-failures.ts";
 import { compactionOf } from "../../../../base/topics/cleanup.ts";
@@ -130,13 +129,13 @@ export class Uploads {
   }
 
   #captureNow(topic: TopicInfo): Capture {
-    const { replica, machine, services } = this.#writer;
+    const { replica, machine } = this.#writer;
     const chunks = machine.find(ChunkDirectory);
     const hasUploads = this.#lag.roundBegan(topic);
     if (hasUploads) replica.offloading?.checkpoint();
     const end = { index: replica.appliedIndex, offset: replica.highWatermark };
     const firstChunk = chunks?.oldestNeededIndex() ?? Number.POSITIVE_INFINITY;
-    const jobs = supports(services.view, features.attachedJobs) ? machine.find(QueueState) : undefined;
+    const jobs = machine.find(QueueState);
     const withdrawn = captureWithdrawn(jobs, end.offset);
     const cancellations = jobs?.cancelled.changes || undefined;
     return {

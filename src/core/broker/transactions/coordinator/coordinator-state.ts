@@ -9,7 +9,10 @@ import type { NamedInstance, Registration } from "../transactions-port.ts";
 
 /** The steps in an entry of kind `coordinatorSteps`. */
 export type CoordinatorStep =
-  /** With `isFair`, from feature level 9 on, a full coordinator forgets producers of the users who have the most. */
+  /**
+   * With `isFair`, a full coordinator forgets producers of the users who have the most. Steps of earlier releases lack
+   * it.
+   */
   | ({ readonly kind: "register"; readonly isFair?: true | undefined } & Registration)
   /** Fences the producers of the earlier instances of a name. */
   | ({ readonly kind: "fence" } & NamedInstance)

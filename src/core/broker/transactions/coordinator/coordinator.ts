@@ -1,6 +1,5 @@
 import { assert } from "../../../../base/assert.ts";
 import { QuireError } from "../../../../base/errors.ts";
-import { features, supports } from "../../../../base/feature-level.ts";
 import { replicaSetId, type Term } from "../../../../base/ids.ts";
 import { transactionLimits } from "../../../../base/limits.ts";
 import { EntryKind } from "../../../../base/records/entry-kind.ts";
@@ -84,11 +83,17 @@ export class Coordinator {
   /** @throws QuireError PRODUCER_FENCED */
   async register({ producerId, timeoutMs, description, named, owner }: Registration): Promise<Term> {
     const isReplaced = named !== undefined && named.epoch < (this.#services.producerEpoch(named.producerId) ?? 0);
-    const isFair = supports(this.#services.view, features.producerShares) || undefined;
     if (
       isReplaced ||
-      (await this.#writer.write({ kind: "register", producerId, timeoutMs, description, named, owner, isFair })) ===
-        "fenced"
+      (await this.#writer.write({
+        kind: "register",
+        producerId,
+        timeoutMs,
+        description,
+        named,
+        owner,
+        isFair: true,
+      })) === "fenced"
     )
       throw fenced(producerId);
     return this.term;

@@ -49,7 +49,6 @@ export class AbortedOffsets implements ModuleState {
   encode(): Buffer {
     const writer = new ByteWriter();
     this.offsets.write(writer);
-    // Without wide gaps, which need feature level 6, this adds nothing to the format of earlier releases.
     this.wideGaps.write(writer);
     return writer.written;
   }

@@ -178,7 +178,7 @@ export class Participant implements ParticipantObserver {
   /** @throws QuireError GROUP_NOT_FOUND, NOT_READY */
   async holdJobs(request: TransactionRequest<"hold-jobs">): Promise<Held> {
     const { producerId, epoch, partition, group, lease, offsets } = request;
-    const { writer, services } = this.#services.queues.dispatcher(group, partition).partition;
+    const { writer } = this.#services.queues.dispatcher(group, partition).partition;
     // The grant of the lease may still wait for its entry, and must come first.
     writer.flush();
     if (writer.isStalled)
@@ -187,7 +187,7 @@ export class Participant implements ParticipantObserver {
         `the leader of ${this.at.topic}/${partition} is changing; try again in a moment`,
         { retryAfterMs: 20 },
       );
-    const reported = reportedBy({ ...request, outcome: "done" }, services.view.featureLevel);
+    const reported = reportedBy({ ...request, outcome: "done" });
     const result = await this.#writer.write({
       kind: "hold-jobs",
       producerId,

@@ -1,7 +1,6 @@
 /** The requests between brokers about AMQP's stored objects. */
 
 import { type CallContext, countdown, ownCall } from "../../../../base/call-context.ts";
-import { features } from "../../../../base/feature-level.ts";
 import type { NodeId } from "../../../../base/ids.ts";
 import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.ts";
 import { awaitView } from "../../../../server/routing/await-view.ts";
@@ -31,8 +30,6 @@ export function defineAmqpCalls(routing: AmqpRouting): AmqpCalls {
     change: peers.define({
       kind: "change-amqp",
       to: "controller",
-      feature: features.amqp,
-      subject: features.amqp.subject,
       writes: true,
       isFrequent: true,
       needs: () => [onCluster("alter")],
@@ -41,19 +38,16 @@ export function defineAmqpCalls(routing: AmqpRouting): AmqpCalls {
     version: peers.define({
       kind: "amqp-version",
       ...describes,
-      feature: features.amqp,
       isFrequent: true,
       answer: ({ holder }) => leaseHolders.grant(holder),
     }),
     leases: peers.define({
       kind: "amqp-leases",
       ...describes,
-      feature: features.leaseHolders,
       answer: ({ holders }) => leaseHolders.remainingMs(holders),
     }),
     awaitVersion: peers.defineForBrokers({
       kind: "await-amqp-version",
-      feature: features.lineCalls,
       writes: false,
       isFrequent: true,
       needs: describes.needs,

@@ -1,7 +1,6 @@
 /** Finds out whether the copy that a mirror has made of a topic is in use. */
 
 import { countdown, ownCall } from "../../../../base/call-context.ts";
-import { features } from "../../../../base/feature-level.ts";
 import { CopyState } from "../../../../core/broker/copies/state/copy-state.ts";
 import type { LeaderServices } from "../../../../core/broker/leader-services.ts";
 import { findState } from "../../../../core/broker/partition/partition-state.ts";
@@ -19,7 +18,6 @@ export type IsPromoted = (topic: TopicInfo) => Promise<boolean>;
 export function definePromotion(routing: Routing, { partitions }: Pick<LeaderServices, "partitions">): IsPromoted {
   const ask = routing.peers.define({
     kind: "is-promoted-copy",
-    feature: features.remoting,
     to: (at: TopicPartition) => at,
     writes: false,
     needs: () => brokersOnly(),

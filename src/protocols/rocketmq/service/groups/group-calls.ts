@@ -1,5 +1,3 @@
-/** The requests about Remoting groups that brokers send each other. The listener has checked the permissions. */
-import { features } from "../../../../base/feature-level.ts";
 import type { Offset } from "../../../../base/ids.ts";
 import { limits } from "../../../../base/limits.ts";
 import type { OffsetCommit } from "../../../../core/broker/group-offsets/group-offsets-port.ts";
@@ -18,7 +16,6 @@ export interface GroupCalls {
 export const defineGroupCalls = ({ peers, dataPlane }: Routing, coordinator: RemotingCoordinator): GroupCalls => ({
   coordinate: peers.define({
     kind: "remoting-group",
-    feature: features.remoting,
     to: "controller",
     writes: false,
     needs: brokersOnly,
@@ -26,7 +23,6 @@ export const defineGroupCalls = ({ peers, dataPlane }: Routing, coordinator: Rem
   }),
   commit: peers.defineForPartitions<OffsetCommit, Offset>({
     kind: "remoting-offsets",
-    feature: features.remoting,
     writes: true,
     requestsPerCall: () => limits.offsetsPerRequest,
     needs: brokersOnly,

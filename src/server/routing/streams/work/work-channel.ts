@@ -59,8 +59,5 @@ export interface WorkChannel {
   close(): void;
 }
 
-/**
- * Opens a channel to another broker, as this broker's own call. Calls no event before it returns. Requires
- * `features.relay`.
- */
+/** Opens a channel to another broker, as this broker's own call. Calls no event before it returns. */
 export type OpenWorkChannel = (to: BrokerInfo, worker: WorkerIdentity, events: WorkChannelEvents) => WorkChannel;

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { murmur2 } from "../../../../../src/base/algorithms/murmur2.ts";
-import { features } from "../../../../../src/base/feature-level.ts";
 import { EntryKind } from "../../../../../src/base/records/entry-kind.ts";
 import { plainHeader } from "../../../../../src/base/records/record-batch.ts";
 import { systemRandom } from "../../../../../src/base/system-ports.ts";
@@ -51,7 +50,7 @@ for (const [kind, options] of [
 }
 
 /** An ordered group with one batch for each body. The record index of each claims `HASH`. */
-async function groupWith(bodies: readonly Buffer[], featureLevel: number) {
+async function groupWith(bodies: readonly Buffer[]) {
   const queues = withGroup(1, { orderByKey: true });
   const cluster = { writeDeadLetters: async () => {} } as unknown as QueueCluster;
   const { dataPlane, view, replica, clock } = fixture({ queues: () => queues, queueCluster: () => cluster });
@@ -70,7 +69,6 @@ async function groupWith(bodies: readonly Buffer[], featureLevel: number) {
       () => {},
     );
   replica.commitAll();
-  view.featureLevel = featureLevel;
   view.changed();
   /** Asks several times, because a job whose record must be read is not available at once. */
   const take = async (): Promise<number[]> => {
@@ -91,17 +89,12 @@ async function groupWith(bodies: readonly Buffer[], featureLevel: number) {
   return { view, take };
 }
 
-test("keys with one hash run side by side only when every broker can take them over", async () => {
-  const { view, take } = await groupWith([A, B, A].map(recordOf), features.distinctKeys.level - 1);
-  assert.deepEqual(await take(), [0]);
-  view.featureLevel = features.distinctKeys.level;
-  assert.deepEqual(await take(), [1]);
+test("different keys with one hash run side by side", async () => {
+  const { take } = await groupWith([A, B, A].map(recordOf));
+  assert.deepEqual(await take(), [0, 1]);
 });
 
 test("an unreadable job that claims a hash holds back no other key", async () => {
-  const { take } = await groupWith(
-    [recordOf(A), Buffer.from([255, 255, 255]), recordOf(B)],
-    features.distinctKeys.level,
-  );
+  const { take } = await groupWith([recordOf(A), Buffer.from([255, 255, 255]), recordOf(B)]);
   assert.deepEqual(await take(), [0, 2]);
 });

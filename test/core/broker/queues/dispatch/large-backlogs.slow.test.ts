@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { NEWEST_FEATURE_LEVEL } from "../../../../../src/base/feature-level.ts";
 import { KIB, MIB } from "../../../../../src/base/limits.ts";
 import { EntryKind } from "../../../../../src/base/records/entry-kind.ts";
 import { plainHeader } from "../../../../../src/base/records/record-batch.ts";
@@ -60,7 +59,6 @@ async function backlog(context: TestContext, { orderByKey = false, jobAt }: Back
     }
     return leases;
   };
-  view.featureLevel = NEWEST_FEATURE_LEVEL;
   view.changed();
   await pass(0);
   return { queues: dataPlane.queues, replica, clock, reads, pass, take };

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { features } from "../../../../../src/base/feature-level.ts";
 import { EntryKind } from "../../../../../src/base/records/entry-kind.ts";
 import { plainHeader } from "../../../../../src/base/records/record-batch.ts";
 import { recordCodec } from "../../../../../src/node/record-codec.ts";
@@ -113,7 +112,6 @@ test("a jump of the leader's clock does not count", async () => {
     () => {},
   );
   replica.commitAll();
-  view.featureLevel = features.abandonedQueues.level;
   view.changed();
   const unusedMsAfterTwoMinutes = async (): Promise<number> => {
     for (let second = 0; second < 120; second++) {

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../../../src/base/feature-level.ts";
 import { nodeId, replicaId } from "../../../../../src/base/ids.ts";
 import type { Scheduler } from "../../../../../src/base/scheduler/scheduler.ts";
 import { systemRandom } from "../../../../../src/base/system-ports.ts";
@@ -16,7 +15,6 @@ import { withGroup } from "../with-group.ts";
 test("the partition of a deleted topic does not take the group of a new topic with the same name", async () => {
   let queues = withGroup(1);
   const { dataPlane, view, replica: former, replicas } = fixture({ queues: () => queues });
-  view.featureLevel = features.queues.level;
   former.commitsAtOnce = false;
   view.changed();
   await settle();
@@ -36,7 +34,6 @@ test("the partition of a deleted topic does not take the group of a new topic wi
 test("a new batch leaves the cache as soon as its last job is handed out", async () => {
   const queues = withGroup(1);
   const { dataPlane, view, replica } = fixture({ queues: () => queues });
-  view.featureLevel = features.queues.level;
   view.changed();
   await settle();
   replica.add(["a", "b"]);
@@ -61,7 +58,6 @@ for (const [disks, option] of [
     const recurrence = { cron: "", timeZone: "", everyMs: 5_000, sinceMs: clock.wallMs() };
     const schedule = { ...AT, ...recurrence, id: 1, name: "ping", record: { headers: [] }, priority: 0, tenant: "" };
     queues.restore({ queues: { nextId: 2, version: 1, groups: [], schedules: [schedule] } });
-    view.featureLevel = features.queues.level;
     view.changed();
     await settle();
     clock.advance(6_000);
@@ -83,7 +79,6 @@ test("a deleted schedule appends nothing more while background work waits", asyn
   const recurrence = { cron: "", timeZone: "", everyMs: 5_000, sinceMs: clock.wallMs() };
   const schedule = { ...AT, ...recurrence, id: 1, name: "ping", record: { headers: [] }, priority: 0, tenant: "" };
   queues.restore({ queues: { nextId: 2, version: 1, groups: [], schedules: [schedule] } });
-  view.featureLevel = features.queues.level;
   view.changed();
   await settle();
   clock.advance(6_000);

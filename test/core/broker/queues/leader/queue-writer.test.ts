@@ -15,12 +15,7 @@ function lingerMs({ jobs, periodMs }: { jobs: number; periodMs: number }): numbe
   const propose = (): undefined => {
     proposedMs = clock.monotonicMs();
   };
-  const writer = new QueueWriter(
-    leadershipOf(propose),
-    new QueueState(),
-    { clock, view: { featureLevel: 9 } },
-    () => {},
-  );
+  const writer = new QueueWriter(leadershipOf(propose), new QueueState(), clock, () => {});
   const nextBatch = (): void => {
     clock.advance(periodMs);
     writer.batchProposed();
@@ -47,12 +42,7 @@ async function endingLeases(ending: "lost" | "done" | "released") {
   const state = new QueueState();
   const uncommitted: (() => void)[] = [];
   const propose: Replica["propose"] = (_, done) => void uncommitted.push(() => done({} as never));
-  const writer = new QueueWriter(
-    leadershipOf(propose),
-    state,
-    { clock: new FakeClock(), view: { featureLevel: 9 } },
-    () => {},
-  );
+  const writer = new QueueWriter(leadershipOf(propose), state, new FakeClock(), () => {});
   const applied: number[] = [];
   const offsets = [...Array(1_000).keys()];
   state.groups.set(1, { leases: { get: () => ({ size: offsets.length }) } } as never);

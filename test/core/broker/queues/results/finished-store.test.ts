@@ -7,7 +7,6 @@ import { findJobs } from "../../../../../src/core/broker/queues/results/find-job
 import type { FinishedStore } from "../../../../../src/core/broker/queues/results/finished-store.ts";
 import { JobStacks } from "../../../../../src/core/broker/queues/results/job-stacks.ts";
 import { newestJobs } from "../../../../../src/core/broker/queues/results/newest-jobs.ts";
-import { reportedBy } from "../../../../../src/core/broker/queues/results/reported-by.ts";
 import { hashesOf } from "../../../../../src/core/broker/queues/state/job-ids.ts";
 import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.ts";
 import { FakeClock } from "../../../../support/fake-clock.ts";
@@ -139,13 +138,6 @@ test("a stack trace stays until its job is finished or its dead letter is discar
   assert.deepEqual(stacks(), [undefined, "b"]);
   partition.step({ kind: "forget", group: 1, offsets: [1] });
   assert.deepEqual(stacks(), [undefined, undefined]);
-});
-
-test("no stack trace is written while older brokers may be replicas", () => {
-  assert.deepEqual(
-    [8, 9].map((level) => reportedBy({ outcome: "fail", offsets: [0], stack: "a" }, level)),
-    [undefined, { stack: "a" }],
-  );
 });
 
 test("different stack traces displace the oldest, and equal ones count once", () => {

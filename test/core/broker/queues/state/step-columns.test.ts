@@ -20,23 +20,27 @@ const STEPS: readonly QueueStep[] = [
   { ...SETTLE, results: PackedResults.of(VALUES) },
 ];
 
-test("below feature level 10, an entry has tenants and results in JSON", () => {
-  const released = encodeSteps([{ ...GRANT, tenants: TENANTS }, PAUSE, { ...SETTLE, results: ENCODED }]);
-  assert.deepEqual([released[0], encodeSteps(STEPS, 9)], [1, released]);
-});
+/** The entry as release 0.3.0 wrote it. Its offsets are differences. */
+const WITHOUT_COLUMNS = Buffer.from(
+  `\u0001${JSON.stringify([
+    { ...GRANT, offsets: [0, 1, 1, 1, 1], tenants: TENANTS },
+    PAUSE,
+    { ...SETTLE, offsets: [3, -3, 1, 1], results: ENCODED },
+  ])}`,
+);
 
-test("at feature level 10, only an entry with columns has version 2, and is read as it was written", () => {
-  assert.deepEqual([encodeSteps([GRANT, PAUSE, SETTLE], 10)[0], encodeSteps(STEPS, 10)[0]], [1, 2]);
-  assert.deepEqual(decodeSteps(encodeSteps(STEPS, 10)), STEPS);
+test("only an entry with columns has version 2, and is read as it was written", () => {
+  assert.deepEqual([encodeSteps([GRANT, PAUSE, SETTLE])[0], encodeSteps(STEPS)[0]], [1, 2]);
+  assert.deepEqual(decodeSteps(encodeSteps(STEPS)), STEPS);
 });
 
 test("both versions of an entry lead to the same state", () => {
-  const [json, columns] = [9, 10].map((level) => {
+  const [json, columns] = [WITHOUT_COLUMNS, encodeSteps(STEPS)].map((entry) => {
     const partition = new Partition();
     partition.step({ kind: "begin", group: 1, isOrdered: false, from: "earliest" });
     partition.step({ kind: "keep-finished", group: 1, ms: 1_000, bytes: MIB, version: 1 });
     partition.append(5);
-    partition.apply(EntryKind.queueSteps, encodeSteps(STEPS, level));
+    partition.apply(EntryKind.queueSteps, entry);
     return partition;
   });
   assert.deepEqual(
@@ -48,7 +52,7 @@ test("both versions of an entry lead to the same state", () => {
 
 test("an entry that lacks the end of a column is corrupt", () => {
   for (const step of STEPS.filter((each) => each !== PAUSE))
-    assert.throws(() => decodeSteps(encodeSteps([step], 10).subarray(0, -1)), { reason: "LOG_CORRUPT" });
+    assert.throws(() => decodeSteps(encodeSteps([step]).subarray(0, -1)), { reason: "LOG_CORRUPT" });
 });
 
 test("packed results count at least as much as their base64", () =>

@@ -80,7 +80,7 @@ export class ListenerScene {
       return () => {};
     };
     const section = () => ({ vhosts: new Map([...this.vhosts].map((vhost) => [vhost, {}])) });
-    const view = { ready: true, featureLevel: 9, clusterId: "cluster", section, watchMetadata };
+    const view = { ready: true, clusterId: "cluster", section, watchMetadata };
     const listenSockets: ListenSockets = (options) =>
       this.net.server.ports.listenSockets({
         ...options,
@@ -117,7 +117,7 @@ export class ListenerScene {
         sockets: this.sockets,
         settings: { product: "Quire", version: "4.2.0" },
       },
-      port: { name: "amqp", title: "AMQP", featureLevel: 9, listen: "server:5672", advertise: "" },
+      port: { name: "amqp", title: "AMQP", listen: "server:5672", advertise: "" },
       createParts: (port) => this.#partsOf(port),
     });
   }

@@ -7,7 +7,6 @@ import { connect, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import type { Quota } from "../../../../../src/base/access/access.ts";
 import { QuireError } from "../../../../../src/base/errors.ts";
-import { features } from "../../../../../src/base/feature-level.ts";
 import { KIB, MIB } from "../../../../../src/base/limits.ts";
 import { noOpMetrics } from "../../../../../src/base/ports.ts";
 import { type Lane, Scheduler } from "../../../../../src/base/scheduler/scheduler.ts";
@@ -59,14 +58,10 @@ const requestOf = (api: typeof PRODUCE, bytes = SOME): Buffer =>
 interface Scene {
   readonly limits?: Partial<ListenerLimits>;
   readonly loginPolicy?: LoginPolicy & { readonly administrators: readonly string[] };
-  readonly featureLevel?: number;
   readonly quota?: Partial<Quota>;
 }
 
-async function listen(
-  t: TestContext,
-  { featureLevel = features.kafka.level, quota, limits = {}, loginPolicy }: Scene = {},
-) {
+async function listen(t: TestContext, { quota, limits = {}, loginPolicy }: Scene = {}) {
   const [port = 0] = await freePorts(1);
   const [clock, warnings, address] = [new FakeClock(), [] as string[], `127.0.0.1:${port}`];
   const shared = { logger: recordingLogger(warnings), metrics: noOpMetrics };
@@ -86,7 +81,7 @@ async function listen(
   const quotaOf = ({ user, clientId }: Pick<Quota, "user" | "clientId">) =>
     user === "" && clientId === "*" ? only : undefined;
   const access = { quotaCount: only ? 1 : 0, quota: quotaOf, watch: () => () => {} };
-  const view = { ready: true, featureLevel };
+  const view = { ready: true };
   const audit = (): void => {};
   const authorizer = new Authorizer({
     view: view as never,
@@ -117,7 +112,7 @@ async function listen(
   const listener = new KafkaListener({
     ...shared,
     ...{ statistics: {} as never, settings: {} as never },
-    port: { name: "kafka", title: "Kafka", featureLevel: features.kafka.level, listen: address, advertise: address },
+    port: { name: "kafka", title: "Kafka", listen: address, advertise: address },
     sockets: new SocketServer({
       lane: immediateLane,
       ...shared,

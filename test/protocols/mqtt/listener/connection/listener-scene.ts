@@ -110,7 +110,7 @@ export class ListenerScene {
         metrics,
         limits,
         tls: undefined,
-        view: { ready: true, featureLevel: 9 },
+        view: { ready: true },
         logger: recordingLogger(this.warnings),
       },
       openSession: (options) => new ClientSession(guards, clock, options),
@@ -125,7 +125,6 @@ export class ListenerScene {
       port: {
         name: "mqtt",
         title: "MQTT",
-        featureLevel: 9,
         listen: listen ?? ADDRESS,
         advertise: "",
         fleet: { connectionsMax: 10_000, anonymousUser: "" },

@@ -50,7 +50,7 @@ export async function connectionScene(
   };
   const sockets = new SocketServer({
     ...{ lane: immediateLane, listenSockets: net.server.ports.listenSockets, tls: undefined, clock, metrics, logger },
-    view: { ready: true, featureLevel: 1 },
+    view: { ready: true },
     limits: options.limits ?? {},
     openSession: (session) => new ClientSession(guards, clock, session),
   });
@@ -58,7 +58,7 @@ export async function connectionScene(
   const parts = { edge, handlers, reports: new Reports(edge) };
   const budgets = { budget: sockets.budget, strangersBudget: new RequestBudget(200_000) };
   const listener = sockets.serve(
-    { name: "remoting", title: "Remoting", featureLevel: 1, listen: "server:1", advertise: "" },
+    { name: "remoting", title: "Remoting", listen: "server:1", advertise: "" },
     { messages: MESSAGES, accept: (accepted) => new Session(parts, { ...accepted, ...budgets }).connection },
   );
   await listener.start();
