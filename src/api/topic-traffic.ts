@@ -24,7 +24,7 @@ export async function getTopicTraffic(
   edge: Edge,
   request: GetTopicTrafficRequest,
   context: CallContext,
-): Promise<Omit<TopicTraffic, "outdatedBrokers">> {
+): Promise<TopicTraffic> {
   const topic = topicName(request.topic, "topic");
   const count = integerOr(request.maxParties, "max_parties", PARTY_COUNT.min, PARTY_COUNT.max, PARTY_COUNT.value);
   const { assignments } = await findTopic(edge, topic, context);

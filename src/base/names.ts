@@ -1,7 +1,5 @@
 import { QuireError } from "./errors.ts";
-import { type Feature, features } from "./feature-level.ts";
 import { limits } from "./limits.ts";
-import { requireFeature } from "./refusals.ts";
 
 const SMALL_LETTERS = { pattern: /^[a-z0-9._-]+$/, text: "a-z 0-9 . _ -" };
 const BOTH_CASES = { pattern: /^[A-Za-z0-9._-]+$/, text: "A-Z a-z 0-9 . _ -" };
@@ -18,34 +16,14 @@ export const checkTopicName = (name: string): void => checkName("topic", name, B
 export const isTopicName = (name: string): boolean =>
   name.length <= limits.topicNameLength && BOTH_CASES.pattern.test(name) && name !== "." && name !== "..";
 
-/**
- * Brokers of earlier releases refuse capitals, so the metadata may contain them only from `features.kafka` on.
- *
- * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
- */
-export const checkTopicNameAtLevel = (name: string, featureLevel: number): void =>
-  checkCapitals("topic", name, featureLevel, features.kafka);
-
 /** Checks the name of a queue group like a topic name. @throws QuireError INVALID_NAME */
 export const checkQueueGroupName = (name: string): void => checkName("group", name, BOTH_CASES);
-
-/** Like `checkTopicNameAtLevel`. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
-export const checkQueueGroupNameAtLevel = (name: string, featureLevel: number): void =>
-  checkCapitals("group", name, featureLevel, features.rocketmq);
-
-function checkCapitals(what: string, name: string, featureLevel: number, feature: Feature): void {
-  if (/[A-Z]/.test(name)) requireFeature(featureLevel, feature, `capitals in the ${what} name ${name} need`);
-}
 
 /** Checks the name of a producer like a topic name without capitals. @throws QuireError INVALID_NAME */
 export const checkProducerName = (name: string): void => checkName("producer", name);
 
 /** Checks the name of a consumer group like a topic name. @throws QuireError INVALID_NAME */
 export const checkGroupName = (name: string): void => checkName("group", name, BOTH_CASES);
-
-/** Like `checkTopicNameAtLevel`. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
-export const checkGroupNameAtLevel = (name: string, featureLevel: number): void =>
-  checkCapitals("group", name, featureLevel, features.protocolGroups);
 
 /** Checks the name of a schedule like a topic name without capitals. @throws QuireError INVALID_NAME */
 export const checkScheduleName = (name: string): void => checkName("schedule", name);

@@ -1,7 +1,6 @@
 /** Errors that several parts of a broker throw, with the same message and details everywhere. */
 
 import { QuireError } from "./errors.ts";
-import { type Feature, features, OLDEST_FEATURE_LEVEL, supports } from "./feature-level.ts";
 import type { NodeId, Term } from "./ids.ts";
 
 export const topicNotFound = (topic: string): QuireError =>
@@ -83,45 +82,6 @@ export const leaderUnknown = (
       cause,
     },
   );
-
-const UPGRADE = "upgrade all brokers, then run: quire cluster upgrade";
-
-/**
- * Returns the refusal of a feature that the cluster lacks.
- *
- * @param found the level of the cluster, or a clause about a broker that lacks the feature
- * @param subject begins the message, up to the words "feature level", such as "flows need"
- */
-export function featureRefusal(
-  feature: Feature,
-  found: number | string,
-  subject = feature.subject ?? "this request needs",
-  remedy = UPGRADE,
-): QuireError {
-  // A broker of release 0.1.0 reports no level.
-  const state = typeof found === "number" ? `the cluster has level ${Math.max(OLDEST_FEATURE_LEVEL, found)}` : found;
-  const message = `${subject} feature level ${feature.level}, and ${state}; ${remedy}`;
-  return new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: feature.level } });
-}
-
-/** A cluster view, or anything else that knows the level. */
-type Levelled = { readonly featureLevel: number; readonly ready?: boolean; readonly self?: NodeId };
-
-/**
- * Refuses a request unless the cluster has the feature. See `featureRefusal` for the other arguments.
- *
- * @throws QuireError FEATURE_LEVEL_UNSUPPORTED; NOT_READY instead if a view that is not ready lacks the feature
- */
-export function requireFeature(cluster: number | Levelled, feature: Feature, subject?: string, remedy?: string): void {
-  if (supports(cluster, feature)) return;
-  const { featureLevel, ready, self } = typeof cluster === "number" ? ({ featureLevel: cluster } as Levelled) : cluster;
-  if (ready === false && self !== undefined) throw metadataNotRead(self);
-  throw featureRefusal(feature, featureLevel, subject, remedy);
-}
-
-/** The error for an answer that does not confirm the filter of its request. */
-export const filterIgnored = (broker: string): QuireError =>
-  featureRefusal(features.filters, `${broker} runs a release without them`);
 
 export const brokerNotFound = (nodeId: NodeId): QuireError =>
   new QuireError("BROKER_NOT_FOUND", `the cluster has no broker ${nodeId}; "quire cluster status" shows its brokers`, {

@@ -164,7 +164,7 @@ test("the outcome is unknown only if the leader fails after the request was sent
   const answer = asked.stubs.ask("ProduceService.Append", { topic: "orders", records: [record("a")] });
   const refused = refusal("WRITE_OUTCOME_UNKNOWN", () => answer);
   await until(() => replica.proposals === 1);
-  await leader.server.stop(0);
+  leader.peerServer.forceShutdown();
   await refused;
   await refusal("BROKER_UNREACHABLE", () =>
     asked.stubs.ask("ProduceService.Append", { topic: "orders", records: [record("a")] }),

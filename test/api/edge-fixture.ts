@@ -158,6 +158,7 @@ export async function startEdge(
     readiness,
     server,
     stubs,
+    peerServer,
     peerAddress,
     peerStubs,
   };

@@ -11,8 +11,8 @@ test("any broker names the connection of a heavy producer, with an id that close
   for (let n = 0; n < 30; n++) await heavy.topic("orders").send("x", { partition: n % 3 });
   await cluster.clock.advance("1 second");
 
-  const { sources, unreportedBrokers, outdatedBrokers } = await admin.statistics().load();
-  assert.deepEqual([unreportedBrokers, outdatedBrokers], [[], []]);
+  const { sources, unreportedBrokers } = await admin.statistics().load();
+  assert.deepEqual(unreportedBrokers, []);
   const busiest = sources.filter(({ kind }) => kind === "connection").slice(0, 3);
   assert.deepEqual(busiest.map(({ client }) => `${client?.clientId} ${client?.nodeId}`).sort(), [
     "heavy 1",

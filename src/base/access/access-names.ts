@@ -3,9 +3,7 @@
  * authorities of fleets.
  */
 
-import { features, supports } from "../feature-level.ts";
 import { accessLimits } from "../limits.ts";
-import { featureRefusal } from "../refusals.ts";
 
 /** The beginning of the names of users and roles that come from JWTs. */
 export const JWT_PREFIX = "oidc:";
@@ -36,30 +34,12 @@ export const STORED_NAMES =
   `1 to ${accessLimits.nameLength} bytes of letters, digits, inner spaces and ASCII punctuation except * and %, ` +
   'not beginning with ":", "(", "oidc:", "device:", "role:" or "user:"';
 
-/** Whether a stored role or a fleet can have this name. Below `features.userNames`, users need such a name too. */
+/** Whether a stored role or a fleet can have this name. */
 export const isPlainName = (name: string): boolean => name.length <= accessLimits.nameLength && PLAIN_NAME.test(name);
 
 /** Whether a stored user can have this name. Names are compared exactly, including their case. */
 export const isStoredName = (name: string): boolean =>
   Buffer.byteLength(name) <= accessLimits.nameLength && USER_NAME.test(name) && !RESERVED_START.test(name);
-
-/** Whether a stored user can have this name only from `features.userNames` on. */
-export const isWideName = (name: string): boolean => !isPlainName(name) && isStoredName(name);
-
-/**
- * Refuses a name that the feature level does not allow. A broker of an earlier release could not change or delete a
- * user, a rule or a quota with a name that it refuses.
- *
- * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
- */
-export function checkUserNameAtLevel(name: string, featureLevel: number): void {
-  if (supports(featureLevel, features.userNames) || !isWideName(name)) return;
-  throw featureRefusal(
-    features.userNames,
-    featureLevel,
-    `the user name ${JSON.stringify(name)}, with characters besides a-z 0-9 . _ - @, needs`,
-  );
-}
 
 /** Whether `name` is `JWT_PREFIX` and a valid name of an OpenID Connect provider. */
 export function isJwtName(name: string): boolean {

@@ -3,18 +3,13 @@
  * look like a pattern, and be none.
  */
 
-import { features, supports } from "../feature-level.ts";
 import { limits } from "../limits.ts";
-import { featureRefusal, requireFeature } from "../refusals.ts";
-import { type AccessRule, isCoreResource, KAFKA_OPERATIONS, type Resource } from "./access.ts";
-import { checkUserNameAtLevel, isDeviceName } from "./access-names.ts";
+import { type AccessRule, isCoreResource, type Resource } from "./access.ts";
 import { filterProblem, isShared, levelsProblem } from "./level-filters.ts";
-import { hasConditions } from "./principals.ts";
 
 const TOPIC = /^[A-Za-z0-9._-]*$/;
 /** Kafka's group ids and transactional ids are any text. Control characters separate the fields of a rule's key. */
 const TEXT = /^[^*\p{Cc}\p{Cs}]*$/u;
-const BEFORE_KAFKA_LEVEL = /^[a-z0-9._*-]*$/;
 
 /** All rules together must fit into a snapshot of the cluster metadata. */
 const FILTER_BYTES_MAX = 512;
@@ -49,32 +44,3 @@ export function isRuleName(resource: Resource, name: string): boolean {
 /** Whether `%u` or `%c` is only a part of a level, as in `dev-%u`. */
 export const hasPartialPlaceholder = ({ resource, name }: Pick<AccessRule, "resource" | "name">): boolean =>
   resource === "mqtt" && /[^/]%[uc]|%[uc][^/]/.test(name);
-
-/**
- * Refuses names that the feature level does not allow. A broker of an earlier release could not remove a rule with a
- * name that it refuses.
- *
- * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
- */
-export function checkRuleNamesAtLevel(rules: readonly AccessRule[], featureLevel: number): void {
-  if (rules.some(({ principal, operation }) => hasConditions(principal) || operation in KAFKA_OPERATIONS))
-    requireFeature(featureLevel, features.kafkaAcls);
-  for (const { principal } of rules) checkUserNameAtLevel(principal.slice("user:".length), featureLevel);
-  if (
-    !supports(featureLevel, features.mqtt) &&
-    rules.some(({ resource, principal }) => resource === "mqtt" || isDeviceName(principal.slice("user:".length)))
-  ) {
-    throw featureRefusal(features.mqtt, featureLevel, "a rule for MQTT topics or for devices needs");
-  }
-  if (!supports(featureLevel, features.mqttImport) && rules.some(hasPartialPlaceholder)) {
-    throw featureRefusal(features.mqttImport, featureLevel, "a rule with %u or %c in a part of a level needs");
-  }
-  if (rules.some(({ operation }) => operation === "impersonate")) requireFeature(featureLevel, features.impersonate);
-  if (!rules.every(({ resource }) => isCoreResource(resource))) requireFeature(featureLevel, features.amqp);
-  const rule = !supports(featureLevel, features.kafka)
-    ? rules.find(({ name }) => !BEFORE_KAFKA_LEVEL.test(name))
-    : undefined;
-  if (rule === undefined) return;
-  const subject = `a rule for ${JSON.stringify(rule.name)}, with characters besides a-z 0-9 . _ -, needs`;
-  throw featureRefusal(features.kafka, featureLevel, subject);
-}

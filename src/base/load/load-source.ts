@@ -34,8 +34,6 @@ export interface ClusterLoad {
   readonly sources: readonly LoadSource[];
   /** The node ids of the brokers that did not answer. Their load is missing. */
   readonly unreportedBrokers: readonly number[];
-  /** The node ids of the brokers whose release does not measure its load. */
-  readonly outdatedBrokers: readonly number[];
 }
 
 /** Returns a name that can be shown, also for the clients without a login. */

@@ -78,7 +78,7 @@ export interface OriginalPlace {
 /** A record of a batch whose job id an earlier record has. */
 export interface Duplicate {
   readonly position: number;
-  /** With `original`, the offset of the duplicate itself, so that earlier clients are not led to another job. */
+  /** With `original`, the offset of the duplicate itself, so that clients are not led to another job. */
   readonly originalOffset: number;
   /** Set if the earlier record is in an ancestor of the partition. */
   readonly original?: OriginalPlace | null | undefined;

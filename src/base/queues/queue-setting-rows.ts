@@ -1,9 +1,3 @@
-/**
- * The table of the settings of a queue group. Defaults, checks, options of the client, flags, the console's form,
- * cluster files and the manual derive from it. The types `QueueSettings` and `QueueOptions` are written by hand, and a
- * filter has code of its own.
- */
-import { features } from "../feature-level.ts";
 import { KIB, MIB, queueLimits } from "../limits.ts";
 import { isNumeric, namedRows, type SettingRow } from "../settings/setting-row.ts";
 import { resultLimits } from "./job-results.ts";
@@ -24,10 +18,10 @@ export interface SettingField {
 export type QueueSettingRow = SettingRow & {
   /** The place in `QueueOptions`. */
   readonly option: readonly [string] | readonly [group: string, part: string];
-  /** The default of a number. With `feature`, a group lacks the setting until it is set. */
+  /** The default of a number. */
   readonly value?: number;
-  /** Begins the refusal of another value than the default below `feature`. Without it, such a value is ignored. */
-  readonly subject?: string | undefined;
+  /** Present if a group lacks the setting until it is set. */
+  readonly isOptional?: true;
   readonly form?: SettingField;
 };
 
@@ -36,8 +30,6 @@ const RETRY_DELAY = { kind: "duration", bounds: { min: 1, max: queueLimits.delay
 const CONCURRENCY = { kind: "count", bounds: { min: 0, max: 1_000_000 }, value: 0 } as const;
 const RATE = { kind: "count", bounds: { min: 0, max: 1_000_000_000 }, value: 0 } as const;
 const RATE_PERIOD = { kind: "duration", bounds: { min: 1, max: 86_400_000 }, value: 1_000 } as const;
-const OF_TENANTS = { feature: features.jobFeatures, subject: "limits for each tenant need" } as const;
-const OF_RESULTS = { feature: features.jobFeatures, subject: "results and lookups of jobs need" } as const;
 
 /** In the order of a cluster file. */
 const table = {
@@ -136,7 +128,7 @@ const table = {
   tenantConcurrencyMax: {
     option: ["tenantLimits", "concurrency"],
     ...CONCURRENCY,
-    ...OF_TENANTS,
+    isOptional: true,
     doc: "The maximum number of running jobs of each tenant. 0: no limit.",
     flag: { name: "tenant-concurrency", help: "Like --concurrency, for each tenant or key" },
     form: { part: "Limits of each tenant", label: "Jobs at once", placeholder: "no limit" },
@@ -144,7 +136,7 @@ const table = {
   tenantRateMax: {
     option: ["tenantLimits", "rate"],
     ...RATE,
-    ...OF_TENANTS,
+    isOptional: true,
     doc: "The maximum number of jobs of each tenant that begin in a period. 0: no limit.",
     flag: { name: "tenant-rate", help: "Like --rate, for each tenant or key" },
     form: { part: "Limits of each tenant", label: "Starts per period", placeholder: "no limit" },
@@ -152,7 +144,7 @@ const table = {
   tenantRatePeriodMs: {
     option: ["tenantLimits", "ratePeriodMs"],
     ...RATE_PERIOD,
-    feature: features.jobFeatures,
+    isOptional: true,
     doc: "The period of rate.",
     flag: { name: "tenant-rate-period", help: "The period of --tenant-rate, such as 1min" },
     form: { part: "Limits of each tenant", label: "Period" },
@@ -173,8 +165,7 @@ const table = {
     option: ["abandonAfterMs"],
     ...UP_TO_A_YEAR,
     value: 0,
-    feature: features.abandonedQueues,
-    subject: features.abandonedQueues.subject,
+    isOptional: true,
     doc: "How long jobs may wait without a worker before retention discards them. 0: forever.",
     flag: {
       name: "abandon-after",
@@ -186,7 +177,7 @@ const table = {
     option: ["keepFinished", "ms"],
     ...UP_TO_A_YEAR,
     value: 0,
-    ...OF_RESULTS,
+    isOptional: true,
     doc: "How long finished jobs and their results are kept.",
     flag: {
       name: "keep-finished",
@@ -199,7 +190,7 @@ const table = {
     kind: "size",
     bounds: { min: 256 * KIB, max: resultLimits.finishedBytesPerPartition },
     value: 8 * MIB,
-    ...OF_RESULTS,
+    isOptional: true,
     doc: "Their maximum size in each partition.",
     flag: { name: "keep-finished-size", help: "Maximum size of these jobs in each partition, such as 16MiB" },
     form: { part: "Finished jobs and their results", label: "Size per partition" },
@@ -228,7 +219,7 @@ export const QUEUE_NUMBERS = Object.fromEntries(
 
 /** The defaults of the settings that a group lacks until they are set. */
 export const UNSET_QUEUE_NUMBERS: Readonly<Partial<Record<NumericName, number>>> = Object.fromEntries(
-  queueSettingRows.flatMap(({ name, feature, value }) => (feature === undefined ? [] : [[name, value]])),
+  queueSettingRows.flatMap(({ name, isOptional, value }) => (isOptional ? [[name, value]] : [])),
 );
 
 /** Returns an object like `QueueOptions` with a value for each row. It leaves out undefined values. */

@@ -1,14 +1,12 @@
 /** The settings of a queue group. `queue-setting-rows.ts` and `QueueSettings` in queue.proto describe each of them. */
 
 import { QuireError } from "../errors.ts";
-import { supports } from "../feature-level.ts";
 import type { Filter } from "../filters/filter.ts";
 import { limits } from "../limits.ts";
 import { checkTopicName } from "../names.ts";
-import { featureRefusal } from "../refusals.ts";
 import { snakeCase } from "../settings/setting-row.ts";
 import type { Abandoning } from "./abandonment-rules.ts";
-import { QUEUE_NUMBERS, queueSettingRows } from "./queue-setting-rows.ts";
+import { QUEUE_NUMBERS } from "./queue-setting-rows.ts";
 
 export interface QueueSettings extends Abandoning {
   readonly orderByKey: boolean;
@@ -22,18 +20,16 @@ export interface QueueSettings extends Abandoning {
   readonly concurrencyMax: number;
   readonly rateMax: number;
   readonly ratePeriodMs: number;
-  /** These three are absent until they are set. From feature level 9 on. */
+  /** These three are absent until they are set. */
   readonly tenantConcurrencyMax?: number;
   readonly tenantRateMax?: number;
   readonly tenantRatePeriodMs?: number;
   readonly strict: boolean;
   readonly paused: boolean;
-  /** Absent means the default. From feature level 9 on. */
+  /** Absent means the default. */
   readonly keepFinishedMs?: number;
   readonly keepFinishedBytes?: number;
-  /**
-   * In normal form; absent if every record is a job. In a change, `{}` stands for no filter. From feature level 9 on.
-   */
+  /** In normal form; absent if every record is a job. In a change, `{}` stands for no filter. */
   readonly filter?: Filter;
 }
 
@@ -80,27 +76,6 @@ export const keepingOf = ({
   keepFinishedMs = 0,
   keepFinishedBytes = QUEUE_NUMBERS.keepFinishedBytes.value,
 }: Pick<QueueSettings, "keepFinishedMs" | "keepFinishedBytes">) => ({ keepFinishedMs, keepFinishedBytes });
-
-/** Whether the settings differ from these defaults, and therefore need feature level 9. */
-export function changesKeeping(settings: Partial<QueueSettings>): boolean {
-  const { keepFinishedMs, keepFinishedBytes } = keepingOf(settings);
-  return keepFinishedMs > 0 || keepFinishedBytes !== QUEUE_NUMBERS.keepFinishedBytes.value;
-}
-
-/**
- * Leaves out the settings that the brokers of a cluster do not know, if they have their defaults.
- *
- * @throws QuireError FEATURE_LEVEL_UNSUPPORTED otherwise
- */
-export function queueSettingsAtLevel(settings: Partial<QueueSettings>, featureLevel: number): Partial<QueueSettings> {
-  const known = { ...settings };
-  for (const { name, feature, subject, value } of queueSettingRows) {
-    if (feature === undefined || supports(featureLevel, feature)) continue;
-    if (subject !== undefined && (known[name] ?? value) !== value) throw featureRefusal(feature, featureLevel, subject);
-    delete known[name];
-  }
-  return known;
-}
 
 /** Checks the numbers of a request. @throws QuireError INVALID_SETTING */
 export function checkQueueNumbers(given: Partial<QueueSettings>): void {

@@ -5,9 +5,6 @@ export const MISSED_OCCURRENCES = ["recent", "skip", "last", "all"] as const;
 export type ScheduleOverlap = (typeof SCHEDULE_OVERLAPS)[number];
 export type MissedOccurrences = (typeof MISSED_OCCURRENCES)[number];
 
-/** The subject of the refusal below `features.jobFeatures`. */
-export const SCHEDULE_RULES = "the options overlap and missed of a schedule";
-
 /** The unfinished job of a schedule, which has kept a later occurrence from being appended. */
 export interface ScheduleHolder {
   readonly partition: number;

@@ -15,8 +15,6 @@ export interface ListenerRow {
   readonly title: string;
   /** The port that the clients of the protocol expect. */
   readonly usualPort: number;
-  /** The feature level that a cluster needs to serve the protocol. */
-  readonly featureLevel: number;
   /**
    * Whether clients connect to the leader of each partition. Each broker then needs the listener, at an address of its
    * own. Otherwise the brokers of a machine can share one port.
@@ -87,7 +85,6 @@ export interface ManagementPort {
   /** The path under which the API is served. */
   readonly path: string;
   readonly usualPort: number;
-  readonly featureLevel: number;
 }
 
 export type SettingsByName = Readonly<Record<string, Setting<unknown>>>;

@@ -1,5 +1,3 @@
-/** The parts that the tables of topic settings and of queue settings share. */
-import type { Feature } from "../feature-level.ts";
 import type { NumberBounds } from "../topics/number-bounds.ts";
 
 export type NumberKind = "count" | "duration" | "size";
@@ -28,8 +26,6 @@ export type SettingRow = SettingValues & {
   /** The description in the schema of cluster files, and in the manual. */
   readonly doc: string;
   readonly flag?: SettingFlag;
-  /** Present if older brokers do not know the setting. */
-  readonly feature?: Feature;
 };
 
 export const isNumeric = <Row extends SettingRow>(row: Row): row is Row & NumberValues => "bounds" in row;

@@ -34,6 +34,4 @@ export const withActiveTiering = <Settings extends TieringSettings>(
 
 /** Whether a request may have failed only because the cluster has no store. */
 export const isTieringRefused = (settings: TieringSettings | undefined, thrown: unknown): boolean =>
-  turnsTieringOn(settings) &&
-  thrown instanceof QuireError &&
-  (thrown.reason === "FEATURE_LEVEL_UNSUPPORTED" || thrown.details["setting"] === "tiered");
+  turnsTieringOn(settings) && thrown instanceof QuireError && thrown.details["setting"] === "tiered";

@@ -1,13 +1,7 @@
-/**
- * The table of the settings of a topic. Checks, messages, update masks, flags, the console's requests, cluster files,
- * copies and the manual derive from it. The types `TopicSettings` of the client and of the view are written by hand.
- */
-import { type Feature, features } from "../feature-level.ts";
 import { KIB, limits, MIB } from "../limits.ts";
 import { isNumeric, namedRows, type SettingFlag, type SettingRow } from "../settings/setting-row.ts";
 import { CLEANUPS } from "./cleanup.ts";
 import type { NumberBounds } from "./number-bounds.ts";
-import { turnsTieringOn } from "./tiering.ts";
 
 /** Any selection of settings, by name. */
 export type SomeSettings = Readonly<Partial<Record<TopicSettingName, unknown>>>;
@@ -18,17 +12,12 @@ export type TopicSettingRow = SettingRow & {
   readonly field?: string;
   /** The value of a topic that lacks the setting, and that an export shows for it. */
   readonly unset?: string | number | boolean;
-  /** Whether a request that has the setting needs `feature`. Default: unless it is the choice `unset`. */
-  readonly needsFeature?: (settings: object) => boolean;
-  /** Whether a mirror may leave the setting out if its target lacks `feature`. */
-  readonly isOptionalInCopies?: true;
 };
 
 const SECOND_MS = 1_000;
 const CENTURY_MS = 100 * 365 * 86_400_000;
 const AGE = { kind: "duration", bounds: { min: SECOND_MS, max: CENTURY_MS, zero: true } } as const;
 const LOG_SIZE = { kind: "size", bounds: { min: MIB, max: 2 ** 50, zero: true } } as const;
-const TIERING = { feature: features.tiers, needsFeature: turnsTieringOn } as const;
 
 /** In the order of a cluster file. */
 const table = {
@@ -50,7 +39,6 @@ const table = {
     kind: "choice",
     choices: CLEANUPS,
     unset: "delete",
-    feature: features.compaction,
     doc: "Remove old records by retention, keep the latest record of each key, or do both.",
     flag: {
       name: "cleanup",
@@ -60,7 +48,6 @@ const table = {
   compactionLagMs: {
     kind: "duration",
     bounds: { min: 0, max: CENTURY_MS },
-    feature: features.compaction,
     doc: "The minimum age of a record that compaction removes.",
     flag: {
       name: "compaction-lag",
@@ -71,7 +58,6 @@ const table = {
   tombstoneRetentionMs: {
     kind: "duration",
     bounds: { min: SECOND_MS, max: CENTURY_MS },
-    feature: features.compaction,
     doc: "How long readers can still see that a key was deleted.",
     flag: {
       name: "tombstone-retention",
@@ -82,13 +68,11 @@ const table = {
   tiered: {
     kind: "boolean",
     unset: false,
-    ...TIERING,
     doc: "Whether records are uploaded to the object store.",
     flag: { name: "tiered", help: "Upload records to the cluster's object store" },
   },
   localRetentionMs: {
     ...AGE,
-    ...TIERING,
     doc: "How long uploaded records also stay on the disks. 0: no limit.",
     flag: {
       name: "local-retention",
@@ -98,7 +82,6 @@ const table = {
   },
   localRetentionBytes: {
     ...LOG_SIZE,
-    ...TIERING,
     doc: "The size above which a replica deletes uploaded records from its disk. 0: no limit.",
     flag: {
       name: "local-retention-size",
@@ -152,9 +135,6 @@ const table = {
     kind: "size",
     bounds: { min: KIB, max: limits.largeRecordBytes, zero: true },
     unset: 0,
-    feature: features.largeRecords,
-    // A record that is too large is refused by itself.
-    isOptionalInCopies: true,
     doc: "The maximum size of a record. 0: the limit of the brokers.",
     flag: {
       name: "record-size",
@@ -166,9 +146,6 @@ const table = {
     kind: "choice",
     choices: ["create", "append"],
     unset: "create",
-    feature: features.appendTime,
-    // Copied records keep their timestamps anyway.
-    isOptionalInCopies: true,
     doc: "Whether records keep the timestamp of their producer, or get that of the leader.",
     flag: {
       name: "timestamp-type",
@@ -190,14 +167,6 @@ export const TOPIC_SETTING_NAMES: readonly TopicSettingName[] = topicSettingRows
 export const topicBounds = Object.fromEntries(
   topicSettingRows.filter(isNumeric).map(({ name, bounds }) => [name, bounds]),
 ) as Readonly<Record<NumericTopicSetting, NumberBounds>>;
-
-/** Returns the features that a request with these settings needs. Brokers without one would ignore its settings. */
-export function featuresOfSettings(settings: SomeSettings = {}): Feature[] {
-  return topicSettingRows.flatMap(({ name, kind, feature, unset, needsFeature }) => {
-    if (feature === undefined || settings[name] === undefined) return [];
-    return (needsFeature?.(settings) ?? (kind !== "choice" || settings[name] !== unset)) ? feature : [];
-  });
-}
 
 /** Whether the leader replaces the timestamp of each record with the time at which it accepts the record. */
 export const usesAppendTime = (settings: { readonly timestampType?: string } | undefined): boolean =>

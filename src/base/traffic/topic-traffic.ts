@@ -62,8 +62,6 @@ export interface TopicTraffic {
   readonly hidesClients: boolean;
   /** Node ids of the brokers that did not answer. Their clients are missing. */
   readonly unreportedBrokers: readonly number[];
-  /** Node ids of the brokers that cannot be asked before the cluster is upgraded. Their clients are missing. */
-  readonly outdatedBrokers: readonly number[];
 }
 
 export const partyName = (given: Partial<PartyName> & Pick<PartyName, "kind">): PartyName => ({

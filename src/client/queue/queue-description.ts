@@ -201,8 +201,8 @@ export interface JobEvent extends JobPlace {
 export function queueSummary({ topic, group, settings, amqpQueue, shareGroup, display }: QueueMessage): QueueSummary {
   const stored = (row: NamedQueueSetting): unknown => Reflect.get(settings ?? {}, row.name);
   // The options for tenants, results and abandonment are absent while they are off.
-  const isOff = ({ feature, option: [name] }: NamedQueueSetting): boolean =>
-    feature !== undefined && !queueSettingRows.some((row) => row.option[0] === name && row.value === 0 && stored(row));
+  const isOff = ({ isOptional, option: [name] }: NamedQueueSetting): boolean =>
+    isOptional === true && !queueSettingRows.some((row) => row.option[0] === name && row.value === 0 && stored(row));
   const options = asOptions((row) => {
     if (isOff(row)) return undefined;
     if (row.kind === "choice") return row.choices[Number(stored(row) === true)];

@@ -23,9 +23,7 @@ export interface BrokerInfo {
   readonly address: string;
   /** `host:port` for other brokers. */
   readonly peerAddress: string;
-  /**
-   * `host:port` for the clients of other protocols. Absent if the broker has no listener that the feature level stores.
-   */
+  /** `host:port` for the clients of other protocols. Absent if the broker has no listener. */
   readonly listeners?: AddressByProtocol;
   /** Empty if the broker has no rack. */
   readonly rack: string;

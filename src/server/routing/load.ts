@@ -22,10 +22,7 @@ export interface LoadRouting extends Pick<Routing, "view" | "forwarder"> {
 const REPORT_MS_MAX = 3_000;
 
 /** @throws QuireError NOT_READY */
-export async function clusterLoad(
-  routing: LoadRouting,
-  context: CallContext,
-): Promise<Omit<ClusterLoad, "outdatedBrokers">> {
+export async function clusterLoad(routing: LoadRouting, context: CallContext): Promise<ClusterLoad> {
   const { view } = routing;
   if (!context.forwarded) checkReady(view);
   const brokers = context.forwarded ? [view.self] : view.brokers().map(({ nodeId }) => nodeId);

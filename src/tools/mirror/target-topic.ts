@@ -4,14 +4,11 @@ import { QuireError } from "../../base/errors.ts";
 import { plural } from "../../base/text/format.ts";
 import { growthSteps, lacksFences } from "../../base/topics/growth-steps.ts";
 import { isTieringRefused, withActiveTiering, withoutTiering } from "../../base/topics/tiering.ts";
-import { topicSettingRows } from "../../base/topics/topic-settings.ts";
 import type { Topic, TopicDescription, TopicSettings } from "../../client/index.ts";
 import { at, hasReason, type MirrorContext } from "./mirror-context.ts";
 import type { SourceTopic } from "./mirror-source.ts";
 
 export const NOT_TIERED = "the target has no object store, so the copy keeps the whole history on its disks";
-
-const OPTIONAL = topicSettingRows.filter(({ isOptionalInCopies }) => isOptionalInCopies);
 
 /**
  * Refuses a target topic that lacks the fences of its source. A topic that has the children already cannot get their
@@ -76,11 +73,9 @@ async function createReplicated(
 
 /** Returns the settings of the source that the copy does not have. Undefined if there are none. */
 export function changedSettings(source: TopicSettings, copy: TopicSettings): TopicSettings | undefined {
-  // A source omits the default of an optional choice.
-  const choices = OPTIONAL.filter(({ name, kind }) => kind === "choice" && copy[name] !== undefined);
-  const defaults = Object.fromEntries(choices.map(({ name, unset }) => [name, unset]));
   const wanted = {
-    ...defaults,
+    // A source omits the default of this setting.
+    ...(copy.timestampType !== undefined && { timestampType: "create" }),
     ...withActiveTiering(source),
     ...(source.tiered === false && copy.tiered === true && { tiered: false }),
   };

@@ -2,7 +2,7 @@ import type { ClusterLoad, LoadSource } from "../../base/load/load-source.ts";
 import type { GetLoadResponse } from "../generated/messages.ts";
 
 /** A load needs no conversion in the other direction, because the encoder leaves out its undefined fields. */
-export const clusterLoadFrom = ({ sources, unreportedBrokers, outdatedBrokers }: GetLoadResponse): ClusterLoad => ({
+export const clusterLoadFrom = ({ sources, unreportedBrokers }: GetLoadResponse): ClusterLoad => ({
   sources: sources.map(({ kind, name, busy, operations, waiting, client }) => ({
     kind: kind as LoadSource["kind"],
     name,
@@ -12,5 +12,4 @@ export const clusterLoadFrom = ({ sources, unreportedBrokers, outdatedBrokers }:
     client: client === null ? undefined : { ...client },
   })),
   unreportedBrokers,
-  outdatedBrokers,
 });

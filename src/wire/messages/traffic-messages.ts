@@ -26,5 +26,4 @@ export const topicTrafficFrom = (response: GetTopicTrafficResponse): TopicTraffi
   readers: response.readers.map(partyFrom),
   hidesClients: response.hidesClients,
   unreportedBrokers: response.unreportedBrokers,
-  outdatedBrokers: response.outdatedBrokers,
 });

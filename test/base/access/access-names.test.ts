@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { principalField, rolesField } from "../../../src/api/security/access-fields.ts";
-import { checkUserNameAtLevel, isDeviceName, isStoredName, ownNameOf } from "../../../src/base/access/access-names.ts";
+import { isDeviceName, isStoredName, ownNameOf } from "../../../src/base/access/access-names.ts";
 import { joinBasic, splitBasic } from "../../../src/base/access/basic-credentials.ts";
 import { BROKER_OWNER, transactionalOwner, WRITER_OWNER } from "../../../src/base/access/producer-owner.ts";
 import { shownUser } from "../../../src/base/load/load-source.ts";
@@ -9,14 +9,11 @@ import { BROKERS } from "../../../src/base/scheduler/scheduler.ts";
 
 const USUAL = ["Ada Lovelace", "00:1A:2B:3C:4D:5E", "ada+test@example.com", "CN=a,O=b", "Jürgen", "hub/7", "devices:1"];
 
-test("users can have the usual names, from feature level 10", () => {
+test("users can have the usual names", () => {
   for (const name of USUAL) {
     assert.ok(isStoredName(name), name);
     assert.equal(ownNameOf(name), name);
-    checkUserNameAtLevel(name, 10);
-    assert.throws(() => checkUserNameAtLevel(name, 9), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
   }
-  for (const name of ["ada", "oidc:Ada", "device:fleet:A", "*", ""]) checkUserNameAtLevel(name, 9);
 });
 
 test("no stored user can pass for a name that has another meaning", () => {

@@ -155,7 +155,7 @@ class FakeSource implements StatisticsSource {
       { kind: "connection", name: "2-k3f9xa-17", busy: 0.61, operations: 9_400, waiting: 0.1, client },
       { kind: "user", name: "", busy: 0.02, operations: 100, waiting: 0.3 },
     ] as const;
-    return { sources, unreportedBrokers: [3], outdatedBrokers: [] };
+    return { sources, unreportedBrokers: [3] };
   };
   groups: StatisticsSource["groups"] = async ({ contains = "", order = "name" } = {}) => {
     this.orders.push(order);

@@ -38,11 +38,10 @@ test("another machine, user or protocol is another client, and so is each AMQP c
 test("clients are joined across pages, and an answer says so if the connections are too many", async (t) => {
   let total = 2_500;
   const list = async ({ after = "0", pageSize = 100, contains }: ListConnectionsOptions) => {
-    if (contains === ":77777")
-      return { items: [connection(77_777)], total: 1, next: undefined, unreportedBrokers: [], outdatedBrokers: [] };
+    if (contains === ":77777") return { items: [connection(77_777)], total: 1, next: undefined, unreportedBrokers: [] };
     const [start, end] = [Number(after), Math.min(total, Number(after) + pageSize)];
     const items = Array.from({ length: end - start }, (_, at) => connection(start + at));
-    return { items, total, next: end < total ? String(end) : undefined, unreportedBrokers: [], outdatedBrokers: [] };
+    return { items, total, next: end < total ? String(end) : undefined, unreportedBrokers: [] };
   };
   const api = await serveApi(t, { connections: () => ({ list }), close: async () => {} } as unknown as Quire);
   const ask = async (): Promise<unknown> => {

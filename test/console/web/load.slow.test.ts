@@ -14,7 +14,6 @@ const load: ClusterLoad = {
     { kind: "background", name: "compaction", ...rates },
   ],
   unreportedBrokers: [3],
-  outdatedBrokers: [],
 };
 
 test("the load is shown as text, and a busy connection is closed from its row", { skip: withoutBrowser }, async (t) => {

@@ -26,5 +26,4 @@ export const mockTraffic = (partiesMax: number): TopicTraffic => ({
   ],
   hidesClients: false,
   unreportedBrokers: [3],
-  outdatedBrokers: [],
 });

@@ -3,7 +3,6 @@ import { test } from "node:test";
 import { rulesField } from "../../../src/api/security/access-fields.ts";
 import type { AccessRule } from "../../../src/base/access/access.ts";
 import { authorOf } from "../../../src/base/access/authors.ts";
-import { checkRuleNamesAtLevel } from "../../../src/base/access/rule-names.ts";
 import { type Caller, ownCall } from "../../../src/base/call-context.ts";
 import { mayPublishAs, NameAccess } from "../../../src/server/security/name-access.ts";
 import { NO_QUOTA } from "../../../src/server/security/quotas/call-quota.ts";
@@ -103,24 +102,18 @@ test("the will of a deleted user or a locked-out device is not sent", () => {
   assert.deepEqual(outcomes("gone/c1"), [false, false, true, true]);
 });
 
-test("rules that would not mean what they say are refused, and the others need feature level 9", () => {
+test("rules that would not mean what they say are refused", () => {
   const names = ["", "*", "a/#/b", "%u-%c", "%u%c", "$share/g/a", "a\nb", "a".repeat(513)].map((name) => allow(name));
   const principals = ["user:device:s1", "role:device:sensors:s1"].map((principal) => allow("a", { principal }));
   for (const rule of [...names, ...principals, allow("a", { operation: "alter" })])
     assert.throws(() => rulesField([rule], "add"), { reason: "INVALID_FIELD" });
-  for (const rule of [
-    allow("a/%u/+/%c/#"),
-    allow("a", { resource: "topic", principal: "user:device:sensors:AA:01" }),
-  ]) {
-    checkRuleNamesAtLevel(rulesField([rule], "add"), 9);
-    assert.throws(() => checkRuleNamesAtLevel([rule], 8), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
-  }
+  for (const rule of [allow("a/%u/+/%c/#"), allow("a", { resource: "topic", principal: "user:device:sensors:AA:01" })])
+    assert.equal(rulesField([rule], "add").length, 1);
 });
 
-test("a placeholder within a level needs feature level 10, and its value gains nothing by /, +, # or $", async () => {
+test("the value of a placeholder within a level gains nothing by /, +, # or $", async () => {
   const rules = [allow("dev-%u/#"), allow("%c-x/#"), allow("$own-%c"), allow("open/#"), deny("open/key-%c")];
-  checkRuleNamesAtLevel(rulesField(rules, "add"), 10);
-  assert.throws(() => checkRuleNamesAtLevel(rules, 9), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+  assert.equal(rulesField(rules, "add").length, rules.length);
   const { namesOf } = scene(...rules);
   assert.deepEqual(
     publishable(namesOf(), "dev-ada/t", "dev-adam/t", "dev-%u/t", "ada/t", "c1-x", "$own-c1", "open/key-c1", "open/a"),

@@ -72,7 +72,11 @@ const byTest: Record<string, readonly Mutant[]> = {
     ]),
   ],
   "test/simulation/scenarios/tier-growth.slow.test.ts": [
-    mutant("an attached topic loses its growths", ["core/broker/tiers/attach/attach-topics.ts", "...grown,", ""]),
+    mutant("an attached topic loses its growths", [
+      "core/broker/tiers/attach/attach-topics.ts",
+      "...fencesWithin({ growths }, partitions),",
+      "",
+    ]),
   ],
 };
 

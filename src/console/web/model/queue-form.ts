@@ -74,7 +74,7 @@ type QueueForm = Readonly<Record<string, string>>;
  * A summary omits these settings while they are off, although the cluster may store other numbers. Turning one on
  * therefore sends the numbers shown.
  */
-const WHILE_OFF = asOptions(({ feature, value }) => (feature === undefined || value === 0 ? undefined : value));
+const WHILE_OFF = asOptions(({ isOptional, value }) => (isOptional && value !== 0 ? value : undefined));
 
 function textOf(queue: QueueSummary, { path, quantity }: Setting): string {
   const value = path

@@ -32,7 +32,7 @@ export interface CapturedPartition {
   readonly hasTransactions: boolean;
   readonly hasCarriedRecords: boolean;
   readonly hasHiddenJobs: boolean;
-  readonly hasJobDetails?: boolean;
+  readonly hasJobDetails: boolean;
   readonly hasNamedProducers?: boolean;
   readonly halfCapture?: number;
   readonly attached?: { readonly endOffset: number; readonly clusterId: string; readonly readOnly: boolean };

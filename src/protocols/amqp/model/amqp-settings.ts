@@ -1,5 +1,3 @@
-/** The listener and the settings of AMQP. */
-import { features } from "../../../base/feature-level.ts";
 import { address, choice, duration, text, yesOrNo } from "../../../base/settings/kinds.ts";
 import {
   type HasProtocols,
@@ -16,7 +14,6 @@ export const AMQP_MANAGEMENT: ManagementPort = {
   key: "managementListen",
   path: "/api/",
   usualPort: 15_672,
-  featureLevel: features.amqp.level,
 };
 
 const settings = {
@@ -71,7 +68,6 @@ export const amqpSettings: ProtocolSettings = {
   name: "amqp",
   title: "AMQP",
   usualPort: 5672,
-  featureLevel: features.amqp.level,
   clientsFindLeaders: false,
   connectWith: (addresses) => addresses.map((address) => `amqp://${address}`).join(" "),
   management: AMQP_MANAGEMENT,

@@ -1,6 +1,5 @@
 /** The listener and the settings of Kafka. */
 
-import { features } from "../../../base/feature-level.ts";
 import { limits } from "../../../base/limits.ts";
 import { duration, integer, yesOrNo } from "../../../base/settings/kinds.ts";
 import {
@@ -45,7 +44,6 @@ const forNetwork = (name: string, usualPort: number): FurtherListener => ({
   name,
   title: `${name} Kafka`,
   usualPort,
-  featureLevel: features.listeners.level,
   clientsFindLeaders: true,
   connectWith,
   repeats: "kafka",
@@ -55,7 +53,6 @@ export const kafkaSettings: ProtocolSettings = {
   name: "kafka",
   title: "Kafka",
   usualPort: 9092,
-  featureLevel: features.kafka.level,
   clientsFindLeaders: true,
   connectWith,
   further: [forNetwork("internal", 19092), forNetwork("external", 29092)],

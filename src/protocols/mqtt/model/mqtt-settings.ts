@@ -1,7 +1,6 @@
 /** The listener and the settings of MQTT. */
 
 import { isStoredName, STORED_NAMES } from "../../../base/access/access-names.ts";
-import { features } from "../../../base/feature-level.ts";
 import { KIB, MIB } from "../../../base/limits.ts";
 import { bytes, choice, duration, integer, origins, text, yesOrNo } from "../../../base/settings/kinds.ts";
 import {
@@ -123,7 +122,6 @@ export const mqttSettings: ProtocolSettings = {
   name: "mqtt",
   title: "MQTT",
   usualPort: 1883,
-  featureLevel: features.mqtt.level,
   clientsFindLeaders: false,
   connectWith: (addresses) => addresses.map((address) => `mqtt://${address}`).join(" "),
   contradictions: anonymousContradictions,

@@ -1,5 +1,3 @@
-/** The listeners and the settings of RocketMQ. */
-import { features } from "../../../base/feature-level.ts";
 import { duration, integer, yesOrNo } from "../../../base/settings/kinds.ts";
 import {
   type FurtherListener,
@@ -18,7 +16,6 @@ export const ROCKETMQ_REMOTING: FurtherListener = {
   name: "remoting",
   title: "RocketMQ Remoting",
   usualPort: 9876,
-  featureLevel: features.remoting.level,
   clientsFindLeaders: false,
   connectWith: (addresses) => `NAMESRV_ADDR="${addresses.join(";")}"`,
 };
@@ -57,7 +54,6 @@ export const rocketmqSettings: ProtocolSettings = {
   name: "rocketmq",
   title: "RocketMQ",
   usualPort: 8081,
-  featureLevel: features.rocketmq.level,
   clientsFindLeaders: false,
   connectWith: (addresses) => `endpoints=${addresses.join(";")}`,
   // RocketMQ's clients have no call that creates a topic.

@@ -20,7 +20,7 @@ const settingShapes = Object.fromEntries(
   ]),
 ) as ShapesOf<Settings>;
 /** A summary omits these options while they are off. */
-const OFF: Settings = asOptions(({ feature, value }) => (feature !== undefined && value === 0 ? 0 : undefined));
+const OFF: Settings = asOptions(({ isOptional, value }) => (isOptional && value === 0 ? 0 : undefined));
 
 const filterFields = {
   key: text("A pattern of keys, such as orders.*.eu."),

@@ -81,8 +81,10 @@ test("a batch with the sequence of an aborted batch is also refused after compac
 test("a batch that has waited for its coordinator is not refused because a later one has filled the memory", async () => {
   const { broker, producer } = await begun();
   await broker.until(broker.add(producer, orders(1)));
+  // With its headers, the second batch nearly fills the memory alone.
+  const large = "x".repeat(MIB - 100);
   await broker.until(
-    Promise.all([broker.write(producer, orders(1), 0, "small"), broker.write(producer, orders(1), 1, "x".repeat(MIB))]),
+    Promise.all([broker.write(producer, orders(1), 0, "small"), broker.write(producer, orders(1), 1, large)]),
   );
   assert.deepEqual([broker.texts(orders(1)).length, broker.dataPlane.inflightBytes], [2, 0]);
 });

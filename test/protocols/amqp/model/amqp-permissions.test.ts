@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type AccessRule, allows } from "../../../../src/base/access/access.ts";
-import { checkRuleNamesAtLevel, isRuleName } from "../../../../src/base/access/rule-names.ts";
+import { isRuleName } from "../../../../src/base/access/rule-names.ts";
 import { onQueue, ruleNameOf } from "../../../../src/base/access/scoped-rule-names.ts";
-import { features } from "../../../../src/base/feature-level.ts";
 import { onExchange } from "../../../../src/protocols/amqp/model/amqp-permissions.ts";
 import { aclsOf } from "../../../../src/protocols/kafka/model/acl.ts";
 
@@ -27,10 +26,6 @@ test("a rule for one virtual host covers no other, and every name has a rule of 
   );
 });
 
-test("rules for AMQP need its feature level, and are no ACLs of Kafka", () => {
-  checkRuleNamesAtLevel([rule("*")], features.amqp.level);
-  assert.throws(() => checkRuleNamesAtLevel([rule("*")], features.amqp.level - 1), {
-    reason: "FEATURE_LEVEL_UNSUPPORTED",
-  });
+test("rules for AMQP are no ACLs of Kafka", () => {
   assert.deepEqual(aclsOf(rule("*")), []);
 });

@@ -84,7 +84,7 @@ function isReplacing(newest: PlacedId | undefined): boolean {
  * Decides what the job ids of one new batch do. Changes nothing, because the batch may still be refused.
  *
  * A replacement ignores filters: the id names one job of the topic, and its last version may belong to another group. A
- * replaced job counts as cancelled, so released programs meet no new kind of event or total.
+ * replaced job counts as cancelled, so programs meet no new kind of event or total.
  */
 export class BatchIds {
   readonly added: PlacedId[] = [];
