@@ -52,7 +52,7 @@ async function readFirst(policy: string, answer: (request: FetchRequest, clock: 
     topics: new Map([["orders", { topicId: "id", partitions: [{ replicaNodes: [1] }] }]]),
     refresh: async () => {},
     askAny: async () => ({
-      supportedFeatures: [],
+      finalizedFeatures: [],
       results: [{ errorCode: 0, resourceName: "orders", configs: [{ name: "cleanup.policy", value: policy }] }],
     }),
     leaderOf: () => 1,
