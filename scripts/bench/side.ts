@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { fastClientFlags } from "../../src/base/heap/buffer-flags.ts";
 import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.ts";
 import type { Figures, Peer, Setup } from "./scenario.ts";
@@ -22,7 +21,7 @@ export interface SideCalls {
   exit(): never;
 }
 
-const PROGRAM = fileURLToPath(new URL("side-program.ts", import.meta.url));
+const PROGRAM = join(import.meta.dirname, "side-program.ts");
 
 /**
  * Runs a load in a process and a temporary folder of its own, so that sides share no heap and no compiled code, and

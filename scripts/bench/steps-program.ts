@@ -34,11 +34,9 @@ function countPeerMessages(): void {
   const counters = new WeakMap<Http2Stream, (chunk: Uint8Array) => number>();
   subscribe(PROBE_CHANNELS.write, (write) => {
     const { stream, chunk } = write as ProbeWrite;
-    let count = counters.get(stream);
-    if (count === undefined) {
-      count = !("respond" in stream) || stream.session?.socket?.localPort === peerPort ? messageCounter() : () => 0;
-      counters.set(stream, count);
-    }
+    const count = counters.getOrInsertComputed(stream, () =>
+      !("respond" in stream) || stream.session?.socket?.localPort === peerPort ? messageCounter() : () => 0,
+    );
     add(count(chunk));
   });
 }

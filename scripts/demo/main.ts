@@ -2,16 +2,13 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
 import { table } from "../../src/cli/output/print.ts";
 import { type DemoResult, runDemo } from "./run-demo.ts";
 
 /** A text with many lines that every installation contains. */
-const DEFAULT_FILE = fileURLToPath(
-  new URL("../../node_modules/@biomejs/biome/configuration_schema.json", import.meta.url),
-);
+const DEFAULT_FILE = join(import.meta.dirname, "../../node_modules/@biomejs/biome/configuration_schema.json");
 const DEFAULT_LINES_MIN = 10_000;
 
 const args = await yargs(hideBin(process.argv))

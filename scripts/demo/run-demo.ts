@@ -180,8 +180,7 @@ class Demo {
   /** Reads all records, and compares them with the acknowledged lines and with the records of the other reader. */
   private async compare(liveReader: LiveReader): Promise<Omit<DemoResult, "elapsedMs">> {
     this.options.printMessage("Reading everything again …");
-    const read: ReadLine[] = [];
-    for await (const record of this.topic.read({ from: "earliest", to: "latest" })) read.push(readLine(record));
+    const read = await Array.fromAsync(this.topic.read({ from: "earliest", to: "latest" }), readLine);
     const live = await liveReader.until(read.length);
     return {
       ...this.ledger.compare(read),

@@ -9,7 +9,7 @@ function addsOf(level: number): string {
   for (const feature of Object.values(features)) {
     if (feature.level !== level || feature.adds === undefined) continue;
     const [area, text] = feature.adds;
-    byArea.set(area, [...(byArea.get(area) ?? []), text]);
+    byArea.getOrInsert(area, []).push(text);
   }
   return [...byArea].map(([area, texts]) => `**${area}:** ${texts.join("; ")}.`).join("<br>");
 }

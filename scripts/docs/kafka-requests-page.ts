@@ -20,7 +20,7 @@ const requests = (): string[] => [
 /** Configurations with the same meaning share a row. */
 function topicConfigs(): string[] {
   const namesByMeaning = new Map<string, string[]>();
-  for (const { name, doc } of TOPIC_CONFIGS) namesByMeaning.set(doc, [...(namesByMeaning.get(doc) ?? []), code(name)]);
+  for (const { name, doc } of TOPIC_CONFIGS) namesByMeaning.getOrInsert(doc, []).push(code(name));
   return [
     "## Topic configurations",
     "Numbers are clamped to the ranges of [Quire's settings](docs/reference/settings.md#topic-settings). Unknown " +

@@ -36,7 +36,7 @@ function brokerTables(): string[] {
   for (const [name, setting] of Object.entries(settings)) {
     const heading = name.includes(".") ? name.slice(0, name.indexOf(".")) : "General";
     const row = [code(name), setting.doc, setting.accepts, setting.show(setting.default) || "–"];
-    sections.set(heading, [...(sections.get(heading) ?? []), row]);
+    sections.getOrInsert(heading, []).push(row);
   }
   return [...sections].flatMap(([heading, rows]) => [
     `### ${heading}`,

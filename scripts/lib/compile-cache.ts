@@ -1,9 +1,9 @@
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 
 /**
  * Lets the child processes of this one keep the JavaScript and the bytecode of the modules that they load. Without that
  * cache, loading the sources takes twice as long.
  */
 export function shareCompileCache(): void {
-  process.env["NODE_COMPILE_CACHE"] ??= fileURLToPath(new URL("../../dist/.compile-cache", import.meta.url));
+  process.env["NODE_COMPILE_CACHE"] ??= join(import.meta.dirname, "../../dist/.compile-cache");
 }

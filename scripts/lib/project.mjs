@@ -3,9 +3,8 @@
 import { execFile, spawnSync } from "node:child_process";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
 
-export const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
+export const root = dirname(dirname(dirname(import.meta.filename)));
 
 export const readManifest = () => JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 

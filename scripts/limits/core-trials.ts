@@ -31,8 +31,7 @@ async function handleOnce(
   expected: number,
   start: (handle: (value: number) => void) => Promise<{ close(): Promise<unknown> }>,
 ): Promise<void> {
-  let handle = (_: number): void => {};
-  const first = new Promise<number>((resolve) => (handle = resolve));
+  const { promise: first, resolve: handle } = Promise.withResolvers<number>();
   const client = await start(handle);
   assert.equal(await first, expected);
   await client.close();

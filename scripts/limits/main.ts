@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { copyFileSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
 import { ExitCode } from "../../src/cli/command-line/exit-codes.ts";
@@ -65,7 +64,7 @@ async function tryOnNewCluster(title: string, counts: ReadonlyMap<string, number
   const startMs = performance.now();
   const worker = new WorkerProcess<TrialCalls, string>({
     name: title,
-    program: fileURLToPath(new URL("trial-program.ts", import.meta.url)),
+    program: join(import.meta.dirname, "trial-program.ts"),
     environment: { TMPDIR: folder },
     onNotice(begun) {
       step = begun;

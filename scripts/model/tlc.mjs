@@ -103,11 +103,9 @@ function read(output, shows) {
 function moduleOf({ module, sets, replicas }) {
   const names = Object.keys(sets);
   /** @type {Map<string, string[]>} */
-  const alike = new Map();
-  for (const replica of replicas) {
-    const key = names.map((name) => (sets[name]?.voters.includes(replica) ? "1" : "0")).join("");
-    alike.set(key, [...(alike.get(key) ?? []), replica]);
-  }
+  const alike = Map.groupBy(replicas, (replica) =>
+    names.map((name) => (sets[name]?.voters.includes(replica) ? "1" : "0")).join(""),
+  );
   const records = Object.entries(sets).map(
     ([name, { voters, w, r }]) => `${name} |-> [voters |-> {${[...voters].join(", ")}}, w |-> ${w}, r |-> ${r}]`,
   );

@@ -89,12 +89,7 @@ export function stepsOf(broker: ScaledBroker, partitions: number, snapshotTaken:
 
 /** Groups replica sets by the broker of their replica at a position. */
 function leadersOf({ view }: ScaledBroker, ids: Iterable<ReplicaSetId>, position: number): Map<NodeId, ReplicaSetId[]> {
-  const leaders = new Map<NodeId, ReplicaSetId[]>();
-  for (const id of ids) {
-    const leader = view.partitionOf(id)?.partition.replicas[position]?.nodeId as NodeId;
-    if (leaders.get(leader)?.push(id) === undefined) leaders.set(leader, [id]);
-  }
-  return leaders;
+  return Map.groupBy(ids, (id) => view.partitionOf(id)?.partition.replicas[position]?.nodeId as NodeId);
 }
 
 /** Spells the commands out, because only `src/installed` imports protocols. */

@@ -1,11 +1,10 @@
 import { linkSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import type { Edit, Mutant } from "../../test/simulation/mutants/mutant.ts";
 import { mutate } from "../../test/support/mutate.ts";
 
 /** The folder of the correct build. */
-export const BUILT = fileURLToPath(new URL("../..", import.meta.url)).replace(/[/\\]$/, "");
+export const BUILT = join(import.meta.dirname, "../..");
 
 /**
  * A copy of this build with one deliberate mistake at a time. It is in the same parent folder, so that relative paths

@@ -126,14 +126,12 @@ function areSound(tests: string): Promise<boolean> {
 
 /** Asks `fails` only once for each run. */
 function passesCorrectCode(run: string, fails: () => Promise<boolean>): Promise<boolean> {
-  const passes =
-    soundRuns.get(run) ??
+  return soundRuns.getOrInsertComputed(run, () =>
     fails().then((hasFailed) => {
       if (hasFailed) console.error(`${run} fails with the correct code too, so it does not count`);
       return !hasFailed;
-    });
-  soundRuns.set(run, passes);
-  return passes;
+    }),
+  );
 }
 
 /** The failure of the lowest seed. Seeds start in order, and every seed that has started is finished. */

@@ -1,4 +1,4 @@
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import { showProgressBar } from "../../src/cli/output/progress-bar.ts";
 import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.ts";
 import type { PlanOptions } from "../../test/simulation/run/plan.ts";
@@ -7,7 +7,7 @@ import { shareCompileCache } from "../lib/compile-cache.ts";
 import type { Failure, Mode, Total } from "./seed-report.ts";
 import type { SeedCalls, Task } from "./worker.ts";
 
-const WORKER = fileURLToPath(new URL("./worker.ts", import.meta.url));
+const WORKER = join(import.meta.dirname, "worker.ts");
 
 export interface SeedsOptions extends Omit<Task, "mode" | "seed"> {
   /** They start in this order. */

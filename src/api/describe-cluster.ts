@@ -51,8 +51,7 @@ export function* describeCluster(
   const missingOn = new Map<NodeId, Missing>();
   const underReplicated = new Set<ReplicaSetId>();
   yield* scan(incomplete, (replica) => {
-    const missing = missingOn.get(replica.nodeId) ?? new Missing();
-    missingOn.set(replica.nodeId, missing);
+    const missing = missingOn.getOrInsertComputed(replica.nodeId, () => new Missing());
     missing.add(replica);
     // A replica whose condition is unknown may be complete.
     if (replica.condition !== "unknown") underReplicated.add(replica.replicaSetId);

@@ -26,8 +26,10 @@ export function forwardedLanes(scheduler: Scheduler): CallStep {
     const { principal, address } = call.context.caller;
     const user = principal ?? (forwardedCaller(call.headers) === undefined ? BROKERS : ANONYMOUS);
     const key = `${address} ${user}`;
-    const used = open.get(key) ?? { lane: scheduler.client(user, `forwarded from ${address}`), calls: 0 };
-    open.set(key, used);
+    const used = open.getOrInsertComputed(key, () => ({
+      lane: scheduler.client(user, `forwarded from ${address}`),
+      calls: 0,
+    }));
     used.calls += 1;
     call.context = { ...call.context, lane: used.lane };
     call.onEnd(() => {

@@ -44,10 +44,7 @@ export interface CallContext {
    * forwards it again.
    */
   readonly forwarded: boolean;
-  /**
-   * Aborted when the call ends, for example because the caller cancels it or its deadline has passed. It can be a
-   * `CallSignal`, so combine it with `withAnySignal`, not with `AbortSignal.any`.
-   */
+  /** Aborted when the call ends, for example because the caller cancels it or its deadline has passed. */
   readonly signal: AbortSignal;
   /** Returns the milliseconds until the deadline, at least 0. Infinity for a stream. */
   remainingMs(): number;

@@ -39,39 +39,10 @@ export function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> 
 }
 
 /**
- * Calls `run` with a signal that is aborted together with the first of `signals`, until its promise has settled. With
- * `AbortSignal.any`, Node 20 keeps about 70 bytes for each call as long as one of the signals lives, and that of a
- * client lives as long as the client.
+ * Like `AbortSignal.any`, for signals that may be absent. Remove each listener from the result after use: a long-lived
+ * source, such as the signal of a client, keeps a result that still has one.
  */
-export async function withAnySignal<T>(
-  signals: readonly (AbortSignal | undefined)[],
-  run: (signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  const any = new AbortController();
+export function anySignal(...signals: readonly (AbortSignal | undefined)[]): AbortSignal {
   const given = signals.filter((signal) => signal !== undefined);
-  const first = given.find((signal) => signal.aborted);
-  if (first !== undefined) any.abort(first.reason);
-  const stops = given.map((signal) => onAbort(signal, () => any.abort(signal.reason)));
-  try {
-    return await run(any.signal);
-  } finally {
-    for (const stopListening of stops) stopListening();
-  }
-}
-
-export interface Deferred<T> {
-  readonly promise: Promise<T>;
-  readonly resolve: (value: T | PromiseLike<T>) => void;
-  readonly reject: (error: unknown) => void;
-}
-
-/** Like `Promise.withResolvers`, which Node 20 lacks. */
-export function deferred<T = void>(): Deferred<T> {
-  let resolve: Deferred<T>["resolve"] = () => undefined;
-  let reject: Deferred<T>["reject"] = () => undefined;
-  const promise = new Promise<T>((onValue, onError) => {
-    resolve = onValue;
-    reject = onError;
-  });
-  return { promise, resolve, reject };
+  return given.length === 1 ? (given[0] as AbortSignal) : AbortSignal.any(given);
 }

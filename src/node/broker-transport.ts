@@ -1,4 +1,3 @@
-import { groupBy } from "../base/algorithms/group-by.ts";
 import type { Logger, Metrics } from "../base/ports.ts";
 import { balancersOf, portsOf } from "../server/config/ports-of.ts";
 import type { Config } from "../server/config/settings.ts";
@@ -65,7 +64,7 @@ export async function openBrokerTransport(options: BrokerTransportOptions): Prom
 function reportExpiries(transport: BrokerTransport, metrics: Metrics): void {
   if (transport.certificateExpiries().length === 0) return;
   metrics.gauge("quire_certificate_expiry_timestamp_seconds", (report) => {
-    for (const [kind, expiries] of groupBy(transport.certificateExpiries(), (each) => each.kind))
+    for (const [kind, expiries] of Map.groupBy(transport.certificateExpiries(), (each) => each.kind))
       report(Math.min(...expiries.map(({ expiresMs }) => expiresMs)) / 1_000, { kind });
   });
 }

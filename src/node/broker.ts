@@ -1,7 +1,6 @@
 import { nodeId } from "../base/ids.ts";
 import { type Clock, type Logger, type Metrics, noOpMetrics, silentLogger } from "../base/ports.ts";
 import { Scheduler } from "../base/scheduler/scheduler.ts";
-import { deferred } from "../base/waiting.ts";
 import { Formation } from "../core/cluster/formation/formation.ts";
 import { OwnCompleteness } from "../core/cluster/own-completeness.ts";
 import { Callers } from "../core/links/callers.ts";
@@ -96,7 +95,7 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
     stopping ??= endAll(undo.reverse());
     return stopping;
   };
-  const { promise: failed, resolve: fail } = deferred<Error>();
+  const { promise: failed, resolve: fail } = Promise.withResolvers<Error>();
   let failure: Error | undefined;
   void failed.then((error) => (failure = error));
   const checkInterruption = (): void => {
@@ -104,7 +103,7 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
     if (failure !== undefined) throw failure;
   };
   let hasStarted = false;
-  const { promise: lostMetadata, resolve: reportLostMetadata } = deferred<void>();
+  const { promise: lostMetadata, resolve: reportLostMetadata } = Promise.withResolvers<void>();
   const startAgain = (): boolean => {
     if (hasStarted) reportLostMetadata();
     return hasStarted;

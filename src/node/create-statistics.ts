@@ -143,8 +143,7 @@ export function createStatistics(
   const mirrors = new Map<NodeId, RowMirror>();
   const askOther = (broker: NodeId): Promise<BrokerReport> => {
     for (const known of mirrors.keys()) if (view.broker(known) === undefined) mirrors.delete(known);
-    const mirror = mirrors.get(broker) ?? new RowMirror(clock, lane);
-    mirrors.set(broker, mirror);
+    const mirror = mirrors.getOrInsertComputed(broker, () => new RowMirror(clock, lane));
     return mirror.read({
       report: (after) => peerClient.call(addressOf(broker), peerService.ReportStatistics, { after }, to(broker)),
       page: (after) => peerClient.call(addressOf(broker), peerService.ReportRows, after, to(broker)),

@@ -70,7 +70,7 @@ export class ReopeningBroker implements RunningBroker {
   /** Why the reopening does not succeed. */
   #obstacle: string | undefined;
   #pauseMs = 0;
-  #fail: (why: Error) => void = () => undefined;
+  readonly #failure = Promise.withResolvers<Error>();
   #reopening: Promise<void> = Promise.resolve();
   #stopping: Promise<void> | undefined;
 
@@ -91,9 +91,7 @@ export class ReopeningBroker implements RunningBroker {
     this.nodeId = run.nodeId;
     this.address = run.address;
     this.peerAddress = run.peerAddress;
-    this.failed = new Promise((resolve) => {
-      this.#fail = resolve;
-    });
+    this.failed = this.#failure.promise;
     this.#follow(run);
   }
 
@@ -126,14 +124,14 @@ export class ReopeningBroker implements RunningBroker {
   #follow(run: BrokerRun): void {
     const { clock, hungAfterMs } = this.#options;
     const startedMs = clock.monotonicMs();
-    void run.failed.then(this.#fail);
+    void run.failed.then(this.#failure.resolve);
     let isReplaced = false;
     const reopen = (message: string): void => {
       if (isReplaced || this.#stopRequest.signal.aborted) return;
       isReplaced = true;
       unwatch();
       if (clock.monotonicMs() - startedMs >= TIMES.steadyRun * hungAfterMs) this.#pauseMs = 0;
-      this.#reopening = this.#reopen(run, message).catch(this.#fail);
+      this.#reopening = this.#reopen(run, message).catch(this.#failure.resolve);
     };
     const check = (): void => {
       if (run.monitor.canReopen) reopen("the disk writes again: this broker reopens its data folder");
@@ -231,8 +229,7 @@ class RunMetrics implements Metrics {
   }
 
   #add<Labels>(name: string, read: ReadSeries<Labels>, register: (slot: ReadSeries<Labels>) => void): void {
-    const slots = this.#slots.get(name) ?? { readers: [], registered: 0 };
-    this.#slots.set(name, slots);
+    const slots = this.#slots.getOrInsertComputed(name, () => ({ readers: [], registered: 0 }));
     const at = slots.readers.push(read as Reader) - 1;
     if (at < slots.registered) return;
     slots.registered += 1;

@@ -80,8 +80,7 @@ function* trafficByTopic({ view, traffic, report }: TopicMetricsParts): Sliced<R
   yield* scan(traffic.all(), ([id, { recordsIn, bytesIn, recordsOut, bytesOut }]) => {
     const topic = view.partitionOf(id)?.topic.name;
     if (topic === undefined) return;
-    const total = totals.get(topic) ?? new PartitionTraffic();
-    totals.set(topic, total);
+    const total = totals.getOrInsertComputed(topic, () => new PartitionTraffic());
     total.recordsIn += recordsIn;
     total.bytesIn += bytesIn;
     total.recordsOut += recordsOut;

@@ -1,5 +1,6 @@
 import { QuireError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
+import { anySignal } from "../base/waiting.ts";
 import { connectWith } from "../client/connect.ts";
 import type { ConnectOptions } from "../client/options/connect-options.ts";
 import { refuse } from "../client/options/option-checks.ts";
@@ -98,8 +99,7 @@ export class MemoryCluster implements TestCluster {
     if (typeof options !== "object" || options === null) refuse("connect", "connect takes an object of options");
     const ports = this.startClient();
     const brokers = this.#brokers.map(({ address }) => address);
-    const signal =
-      options.signal === undefined ? this.#ending.signal : AbortSignal.any([options.signal, this.#ending.signal]);
+    const signal = anySignal(options.signal, this.#ending.signal);
     this.#timeline.hurry(this.#isWhole ? ACTIVITY_MS : FAULT_MS);
     const quire = await connectWith({ ...options, brokers, tls: false, allowPlaintext: true, signal }, ports);
     this.#clients.push(quire);

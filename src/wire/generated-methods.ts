@@ -107,11 +107,7 @@ const resolved = new Map<string, protobuf.Type>();
  * every start.
  */
 export function typeNamed(name: string, schema = OWN_SCHEMA): protobuf.Type {
-  const known = resolved.get(name);
-  if (known !== undefined) return known;
-  const type = rootWith(name, schema).lookupType(name);
-  resolved.set(name, type);
-  return type;
+  return resolved.getOrInsertComputed(name, () => rootWith(name, schema).lookupType(name));
 }
 
 /** Returns a namespace with a type and all types that it needs. */

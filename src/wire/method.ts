@@ -195,8 +195,6 @@ function refuseInexact(value: unknown, path: string): void {
 function serializedOnce<Message extends object>(serialize: (message: Message) => Buffer): (message: Message) => Buffer {
   const known = new WeakMap<Message, Buffer>();
   return (message) => {
-    const bytes = known.get(message) ?? serialize(message);
-    known.set(message, bytes);
-    return bytes;
+    return known.getOrInsertComputed(message, () => serialize(message));
   };
 }

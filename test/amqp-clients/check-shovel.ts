@@ -13,7 +13,7 @@ import { stageTest } from "./stage.ts";
 
 const MANUAL = readFileSync(sourceOf("../../docs/move-in/rabbitmq.md"), "utf8");
 const blockWith = (text: string): string =>
-  [...MANUAL.matchAll(/^```sh\n(.*?)^```/gms)].find(([block]) => block.includes(text))?.[1] ??
+  MANUAL.matchAll(/^```sh\n(.*?)^```/gms).find(([block]) => block.includes(text))?.[1] ??
   assert.fail(`the manual has no commands with ${text}`);
 
 const PREFETCH = Number(/"src-prefetch-count": (\d+)/.exec(MANUAL)?.[1]);

@@ -1,4 +1,4 @@
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 
 /** Returns the path of a file of this folder that is not compiled. */
-export const sourceOf = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
+export const sourceOf = (file: string): string => join(import.meta.dirname, file);

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { ownBuffer, ownCopy, zeroedBuffer } from "../../src/base/own-buffer.ts";
 
-const PROGRAM = fileURLToPath(new URL("own-buffer-program.ts", import.meta.url));
+const PROGRAM = join(import.meta.dirname, "own-buffer-program.ts");
 const FLAGS = [
   "--allow-natives-syntax",
   "--expose-gc",

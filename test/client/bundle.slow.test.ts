@@ -3,13 +3,12 @@ import { execFile } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { type BuildOptions, build } from "esbuild";
 import { temporaryFolder } from "../support/direct-files.ts";
 import { startFakeCluster } from "../support/fake-broker.ts";
 
-const CLIENT = fileURLToPath(new URL("../../dist/package/client.js", import.meta.url));
+const CLIENT = join(import.meta.dirname, "../../dist/package/client.js");
 
 /** Prints the consumed value, and warnings of the client, for example about the thread for group members. */
 const PROGRAM = `
@@ -109,7 +108,7 @@ for (const [extension, options] of Object.entries(FORMATS)) {
     context.after(stop);
     cluster.createTopic("t");
     const outfile = join(folder, `program.${extension}`);
-    const stdin = { contents: TRACED_PROGRAM, resolveDir: fileURLToPath(new URL(".", import.meta.url)) };
+    const stdin = { contents: TRACED_PROGRAM, resolveDir: import.meta.dirname };
     await build({ stdin, bundle: true, platform: "node", outfile, logLevel: "silent", ...options });
     const { stdout } = await promisify(execFile)(process.execPath, [outfile, ...cluster.addresses], {
       cwd: folder,

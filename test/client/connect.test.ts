@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { connect, QuireError } from "../../src/client/index.ts";
 import { startFakeCluster } from "../support/fake-broker.ts";
@@ -9,7 +9,7 @@ import { until } from "../support/until.ts";
 import { connected, connectTo } from "./harness.ts";
 
 const run = promisify(execFile);
-const client = fileURLToPath(new URL("../../src/client/index.ts", import.meta.url));
+const client = join(import.meta.dirname, "../../src/client/index.ts");
 
 test("connect succeeds if one of the given brokers answers", async (context) => {
   const { cluster, stop } = await startFakeCluster(2);

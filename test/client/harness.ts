@@ -72,9 +72,6 @@ export async function withRecords(
 
 /** Returns a promise, and the function that resolves it. */
 export function gate(): { open: () => void; opened: Promise<void> } {
-  let open = (): void => {};
-  const opened = new Promise<void>((resolve) => {
-    open = resolve;
-  });
+  const { promise: opened, resolve: open } = Promise.withResolvers<void>();
   return { open, opened };
 }

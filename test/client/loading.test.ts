@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build } from "esbuild";
 import { connect } from "../../src/client/index.ts";
@@ -11,7 +11,7 @@ import { startFakeCluster } from "../support/fake-broker.ts";
 /** Returns the files and the packages that a compiled module of the client loads with static imports. */
 async function importsOf(name: string): Promise<{ files: string[]; packages: string[] }> {
   const { metafile } = await build({
-    entryPoints: [fileURLToPath(new URL(`../../src/client/${name}`, import.meta.url))],
+    entryPoints: [join(import.meta.dirname, `../../src/client/${name}`)],
     bundle: true,
     format: "esm",
     packages: "external",

@@ -37,7 +37,7 @@ export async function compareDisks(dataFolders: ReadonlyMap<number, string>): Pr
     await moveSmallLogs(join(dataFolder, "db"), logs);
     for (const name of readdirSync(logs)) {
       const set = LOG_FOLDER.exec(name)?.[1];
-      if (set !== undefined) copies.set(set, [...(copies.get(set) ?? []), { nodeId, folder: join(logs, name) }]);
+      if (set !== undefined) copies.getOrInsert(set, []).push({ nodeId, folder: join(logs, name) });
     }
   }
   let entries = 0;

@@ -2,7 +2,6 @@ import { appendFileSync, readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.ts";
 import { cutPower, LoopDisk } from "./loop-disk.ts";
 import { type Host, NamespaceNetwork } from "./namespace-network.ts";
@@ -15,7 +14,7 @@ const POLL_MS = 100;
 /** After this time, a broker counts as lost for good. */
 const READY_MS_MAX = 90_000;
 export const RESERVE_BYTES = 32 * 1024 * 1024;
-const CLOCK_SHIFT = fileURLToPath(new URL("clock-shift.ts", import.meta.url));
+const CLOCK_SHIFT = join(import.meta.dirname, "clock-shift.ts");
 
 export interface FaultClusterOptions {
   readonly folder: string;

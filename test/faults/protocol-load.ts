@@ -75,7 +75,7 @@ export class ProtocolLoad {
   /** Returns the tallies of each flow's conversations, by the name of the flow. */
   get tallies(): Map<string, Tally[]> {
     const tallies = new Map<string, Tally[]>();
-    for (const { flow, tally } of this.#senders) tallies.set(flow, [...(tallies.get(flow) ?? []), tally]);
+    for (const { flow, tally } of this.#senders) tallies.getOrInsert(flow, []).push(tally);
     return tallies;
   }
 

@@ -4,7 +4,6 @@ import { appendFileSync, copyFileSync, existsSync, mkdtempSync, readdirSync, rmS
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable, Writable } from "node:stream";
-import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
 import { ALL_FAULTS, isSelected } from "./possible-faults.ts";
@@ -120,7 +119,7 @@ async function run(program: string, launcher: readonly string[]): Promise<number
   const [command = "", ...rest] = [
     ...launcher,
     process.execPath,
-    fileURLToPath(new URL(program, import.meta.url)),
+    join(import.meta.dirname, program),
     JSON.stringify(options),
   ];
   const child = spawn(command, rest, {

@@ -1,8 +1,8 @@
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import { type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.ts";
 import { stageTest } from "./stage.ts";
 
-const PROGRAM = fileURLToPath(new URL("node/kafkajs-driver.ts", import.meta.url));
+const PROGRAM = join(import.meta.dirname, "node/kafkajs-driver.ts");
 const driver: Driver = (stage, command, task) =>
   stage.start(nameOf(command, task), [process.execPath, PROGRAM, ...driverArguments(command, task)]);
 

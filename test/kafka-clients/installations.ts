@@ -1,5 +1,5 @@
 /** The clients and their pinned versions. */
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import { lacks, run } from "../deploy/artefacts/tools.ts";
 import {
   goDriver,
@@ -11,7 +11,7 @@ import {
 } from "../support/outside-clients/installation.ts";
 
 /** Returns the path of a file of this folder that is not compiled. */
-export const sourceOf = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
+export const sourceOf = (file: string): string => join(import.meta.dirname, file);
 
 function kafkaJars(version: string): Installation {
   const programs = ["java/Tools.java", "java/WordCount.java"];

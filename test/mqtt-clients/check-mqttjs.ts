@@ -1,6 +1,6 @@
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import { survivalTest } from "./survive.ts";
 
-const PROGRAM = fileURLToPath(new URL("node/mqttjs-driver.ts", import.meta.url));
+const PROGRAM = join(import.meta.dirname, "node/mqttjs-driver.ts");
 
 survivalTest((stage, title, args) => stage.start(title, [process.execPath, PROGRAM, ...args]));

@@ -1,10 +1,10 @@
 import { createRequire } from "node:module";
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.ts";
 import { applicationTests } from "./application.ts";
 import type { Device } from "./device.ts";
 
-const PROGRAM = fileURLToPath(new URL("node/sparkplug-driver.ts", import.meta.url));
+const PROGRAM = join(import.meta.dirname, "node/sparkplug-driver.ts");
 const codec = createRequire(`${CLIENT_FOLDER}/`)("sparkplug-payload").get("spBv1.0");
 
 const command = (value: string): Buffer =>

@@ -88,12 +88,12 @@ export class FakeGroups {
   }
 
   group(name: string): FakeGroup {
-    let group = this.#groups.get(name);
-    if (group === undefined) {
-      group = { members: new Map(), owners: new Map(), offsets: new Map(), startedTopics: new Set() };
-      this.#groups.set(name, group);
-    }
-    return group;
+    return this.#groups.getOrInsertComputed(name, () => ({
+      members: new Map(),
+      owners: new Map(),
+      offsets: new Map(),
+      startedTopics: new Set(),
+    }));
   }
 
   committed(name: string, place: string): number | undefined {

@@ -28,10 +28,7 @@ export interface HeldGrowth extends Disposable {
 export async function holdGrowth(topic: Growable, { partitions, at, parents }: Hold): Promise<HeldGrowth> {
   const { prototype } = LocalDataPlane;
   const { fence } = prototype;
-  let onReached = (): void => {};
-  const reached = new Promise<void>((resolve) => {
-    onReached = resolve;
-  });
+  const { promise: reached, resolve: onReached } = Promise.withResolvers<void>();
   const held = new Set<number>();
   prototype.fence = async function (request) {
     if (

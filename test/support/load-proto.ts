@@ -1,8 +1,8 @@
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import { loadSync, type PackageDefinition } from "@grpc/proto-loader";
 
 /** The folder `proto/` of the package. */
-export const protoRoot = fileURLToPath(new URL("../../proto", import.meta.url));
+export const protoRoot = join(import.meta.dirname, "../../proto");
 
 /** The files of the public protocol, relative to `protoRoot`. */
 export const publicProtoFiles = [

@@ -55,8 +55,6 @@ export class MemoryMetrics implements Metrics {
 
   #valuesOf(name: string, labels: object): number[] {
     const key = `${name} ${JSON.stringify(labels)}`;
-    const values = this.#values.get(key) ?? [];
-    this.#values.set(key, values);
-    return values;
+    return this.#values.getOrInsert(key, []);
   }
 }

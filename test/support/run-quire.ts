@@ -1,14 +1,14 @@
 /** Runs the command line in a process of its own. */
 import { type ChildProcess, spawn } from "node:child_process";
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import { withoutCloud } from "./without-cloud.ts";
 
 /** The shipped program. `npm run coverage` runs its sources instead, because the chunks have no source maps. */
 const PROGRAM = process.env["NODE_V8_COVERAGE"] ? "../../src/cli/program/quire.ts" : "../../dist/package/quire.js";
-export const QUIRE = fileURLToPath(new URL(PROGRAM, import.meta.url));
+export const QUIRE = join(import.meta.dirname, PROGRAM);
 
 /** Hides the profiles of the person who runs the tests, which may name a real cluster. The folder does not exist. */
-export const NO_PROFILES = { XDG_CONFIG_HOME: fileURLToPath(new URL("no-profiles", import.meta.url)) };
+export const NO_PROFILES = { XDG_CONFIG_HOME: join(import.meta.dirname, "no-profiles") };
 
 /** The environment of this process, without settings and profiles of Quire and AWS. */
 export const quireEnvironment = (): NodeJS.ProcessEnv => ({

@@ -96,9 +96,7 @@ test("every broker refuses a call that lacks any one of its permissions", async 
   // Many cases need the same permissions, and none of their calls changes anything.
   const users = new Map<string, ReturnType<typeof userWith>>();
   const sharedUserWith = (permissions: string[]): ReturnType<typeof userWith> => {
-    const user = users.get(permissions.join()) ?? userWith(...permissions);
-    users.set(permissions.join(), user);
-    return user;
+    return users.getOrInsertComputed(permissions.join(), () => userWith(...permissions));
   };
   const check = async ({ method, request, needs, lacking }: (typeof cases)[number]): Promise<void> => {
     const user = await sharedUserWith(needs.filter((need) => need !== lacking));

@@ -155,7 +155,7 @@ test("with order by key, the jobs of a key run one after the other through retri
     await all.opened.then(() => turn());
     running.delete(key);
     if (value % 7 === 0 && attempt === 1) throw new Error("once");
-    done.set(key, [...(done.get(key) ?? []), value]);
+    done.getOrInsert(key, []).push(value);
   };
   await topic.sendAll(numbers(400), { key: (value) => `key-${value % 20}`, job: (value) => ({ priority: value % 3 }) });
   const workers = await Promise.all(

@@ -71,12 +71,7 @@ export class RawMember {
   #stubsAt(address: string): Stubs {
     const { stubsAt } = this.#options;
     if (stubsAt !== undefined) return stubsAt(address);
-    let stubs = this.#own.get(address);
-    if (stubs === undefined) {
-      stubs = new Stubs(address);
-      this.#own.set(address, stubs);
-    }
-    return stubs;
+    return this.#own.getOrInsertComputed(address, () => new Stubs(address));
   }
 
   #open(address: string): void {

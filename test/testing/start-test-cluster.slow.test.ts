@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { createRequire } from "node:module";
+import { join } from "node:path";
 import { describe, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { InvariantError } from "../../src/base/assert.ts";
 import { QuireError } from "../../src/client/index.ts";
@@ -88,9 +88,7 @@ test("a broken invariant in a broker fails the test's calls and `stop`, and not 
 
 describe("beside each other", { concurrency: true }, () => {
   test("a process ends although its cluster was never stopped", async () => {
-    const { stdout } = await promisify(execFile)(process.execPath, [
-      fileURLToPath(new URL("./forgetful-program.ts", import.meta.url)),
-    ]);
+    const { stdout } = await promisify(execFile)(process.execPath, [join(import.meta.dirname, "forgetful-program.ts")]);
     assert.equal(stdout, "forgotten\n");
   });
 

@@ -4,7 +4,6 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
 import { MIB } from "../../src/base/limits.ts";
@@ -13,7 +12,7 @@ import { missingS3Server, S3_SERVERS, type S3ServerName } from "../support/s3-se
 import type { LedgerRun } from "./ledger-program.ts";
 
 const NAMESPACES = ["--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
-const PROGRAM = fileURLToPath(new URL("ledger-program.ts", import.meta.url));
+const PROGRAM = join(import.meta.dirname, "ledger-program.ts");
 /** Room for the databases, the reserve and two segments of each partition. */
 const DISK_MIB_MIN = 24;
 

@@ -43,9 +43,7 @@ async function openChannel(address: string | undefined): Promise<ConfirmChannel>
 function channelOf(client: string, server: number): Promise<ConfirmChannel> {
   const address = plan.addresses[server % plan.addresses.length];
   const key = `${client} ${address}`;
-  const channel = channels.get(key) ?? openChannel(address);
-  channels.set(key, channel);
-  return channel;
+  return channels.getOrInsertComputed(key, () => openChannel(address));
 }
 
 /** Returns the number of messages, when all are confirmed. */

@@ -36,10 +36,9 @@ export class SourceFiles {
 
   /** @param url a path, if the chunk is CommonJS and the position comes from a stack trace */
   #sectionsOf(url: string): readonly Section[] {
-    const sections =
-      this.#chunks.get(url) ?? sectionsIn(readFileSync(url.startsWith("file:") ? new URL(url) : url, "utf8"));
-    this.#chunks.set(url, sections);
-    return sections;
+    return this.#chunks.getOrInsertComputed(url, () =>
+      sectionsIn(readFileSync(url.startsWith("file:") ? new URL(url) : url, "utf8")),
+    );
   }
 }
 

@@ -38,8 +38,10 @@ export class ProduceRelay implements WriteRelay {
 
   produce(to: BrokerInfo, request: LocalProduceRequest, done: Done): () => void {
     const open = isLarge(request.batch.body.length) ? this.#openForLarge : this.#open;
-    const stream = open.get(to.nodeId) ?? new RelayStream(this.#streams, to, () => open.delete(to.nodeId));
-    open.set(to.nodeId, stream);
+    const stream = open.getOrInsertComputed(
+      to.nodeId,
+      () => new RelayStream(this.#streams, to, () => open.delete(to.nodeId)),
+    );
     return stream.add(request, done);
   }
 

@@ -33,9 +33,5 @@ export function hasDenials(permissions: Pick<Permissions, "ruleLists"> | undefin
 }
 
 function hasDenial(rules: readonly AccessRule[]): boolean {
-  const known = denying.get(rules);
-  if (known !== undefined) return known;
-  const found = rules.some(({ deny, resource }) => deny && resource !== "mqtt");
-  denying.set(rules, found);
-  return found;
+  return denying.getOrInsertComputed(rules, () => rules.some(({ deny, resource }) => deny && resource !== "mqtt"));
 }

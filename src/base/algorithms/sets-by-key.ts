@@ -10,7 +10,7 @@ export class SetsByKey<Key, Value> {
   }
 
   add(key: Key, value: Value): void {
-    if (this.#sets.get(key)?.add(value) === undefined) this.#sets.set(key, new Set([value]));
+    this.#sets.getOrInsertComputed(key, () => new Set()).add(value);
   }
 
   /** Deletes the values of a key, and returns them. */

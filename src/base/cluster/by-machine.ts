@@ -7,11 +7,7 @@ export interface Machine<Broker> {
 export function byMachine<Broker extends { readonly nodeId: number; readonly machine?: string | undefined }>(
   brokers: readonly Broker[],
 ): Machine<Broker>[] {
-  const machines = new Map<string, Broker[]>();
-  for (const broker of brokers) {
-    const name = broker.machine ?? `broker-${broker.nodeId}`;
-    machines.set(name, [...(machines.get(name) ?? []), broker]);
-  }
+  const machines = Map.groupBy(brokers, ({ machine, nodeId }) => machine ?? `broker-${nodeId}`);
   return [...machines].map(([name, own]) => ({ name, brokers: own }));
 }
 

@@ -115,8 +115,7 @@ class LaneAppends implements AdmissionSource {
   backlog(): Promise<void> | undefined {
     if (!this.#isBehind()) return undefined;
     if (this.#backlog === undefined) {
-      let end = (): void => {};
-      const promise = new Promise<void>((resolve) => (end = resolve));
+      const { promise, resolve: end } = Promise.withResolvers<void>();
       this.#backlog = { promise, end };
     }
     return this.#backlog.promise;

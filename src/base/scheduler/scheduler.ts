@@ -112,9 +112,8 @@ export class Scheduler {
 
   /** Creates the lane of a connection. Users share in turns, and then their connections. */
   client(user: string, connection: string): ClientLane {
-    const group = this.#users.get(user) ?? this.#newUser(user);
+    const group = this.#users.getOrInsertComputed(user, () => this.#newUser(user));
     group.connections += 1;
-    this.#users.set(user, group);
     this.#absentUsers.delete(user);
     const lane = new ConnectionLane(this.#partsIn(group.newcomers), group, connection);
     this.#connections.add(lane);
@@ -130,9 +129,10 @@ export class Scheduler {
 
   /** Returns the lane of a kind of background work. All callers share it. */
   background(kind: BackgroundKind): BackgroundLane {
-    const lane = this.#kinds.get(kind) ?? new KindLane(this.#partsIn(this.#background), this.#debtChanged);
-    this.#kinds.set(kind, lane);
-    return lane;
+    return this.#kinds.getOrInsertComputed(
+      kind,
+      () => new KindLane(this.#partsIn(this.#background), this.#debtChanged),
+    );
   }
 
   /** Returns the totals since each user, connection or kind of work appeared. Users and connections are live lists. */

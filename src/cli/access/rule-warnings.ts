@@ -1,6 +1,5 @@
 /** Warnings about new rules that do less than they seem to. The protocols supply the checks. */
 import { type AccessRule, allows, principalsOf, type Resource } from "../../base/access/access.ts";
-import { groupBy } from "../../base/algorithms/group-by.ts";
 import type { Quire } from "../../client/index.ts";
 
 /** Runs after `added` has been stored. Returns whole sentences. */
@@ -66,7 +65,7 @@ export async function bypassedDenials(
 
 /** Returns one principal or stored user for each combination of `rules` that applies to somebody. */
 async function holdersOf(quire: Quire, rules: readonly AccessRule[]) {
-  const byPrincipal = groupBy(rules, ({ principal }) => principal);
+  const byPrincipal = Map.groupBy(rules, ({ principal }) => principal);
   const users = await quire.security.users();
   const stored = new Set(users.map(({ name }) => `user:${name}`));
   const candidates = [

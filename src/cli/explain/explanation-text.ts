@@ -44,7 +44,7 @@ export function currentToleranceText(states: readonly CurrentTolerance[]): strin
   const partitionsByText = new Map<string, number[]>();
   for (const state of states) {
     const text = textOf(state);
-    partitionsByText.set(text, [...(partitionsByText.get(text) ?? []), state.partition]);
+    partitionsByText.getOrInsert(text, []).push(state.partition);
   }
   return prose(
     [...partitionsByText].map(([text, partitions]) => [`Now ${nameOf(partitions, states.length)}: ${text}`]),

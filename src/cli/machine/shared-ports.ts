@@ -24,8 +24,7 @@ export class SharedPorts {
   }
 
   async listen(broker: BrokerChannel, address: string): Promise<void> {
-    const port = this.#ports.get(address) ?? new SharedPort(address, this.#serving, this.#logger);
-    this.#ports.set(address, port);
+    const port = this.#ports.getOrInsertComputed(address, () => new SharedPort(address, this.#serving, this.#logger));
     port.add(broker);
     try {
       await port.listening;

@@ -60,11 +60,11 @@ interface Slot {
  * partitions.
  */
 export class Supervisor {
+  readonly #ending = Promise.withResolvers<Outcome>();
   /** Resolves when no broker runs, and none will start again. */
-  readonly ended: Promise<Outcome>;
+  readonly ended = this.#ending.promise;
   readonly #options: SupervisorOptions;
   readonly #slots: readonly Slot[];
-  #end: (outcome: Outcome) => void = () => undefined;
   /** The new brokers that have not started yet. */
   readonly #waiting: Set<Slot>;
   #outcome: Outcome = "done";
@@ -74,9 +74,6 @@ export class Supervisor {
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
-    this.ended = new Promise((resolve) => {
-      this.#end = resolve;
-    });
     const idle = {
       child: undefined,
       restart: undefined,
@@ -176,6 +173,6 @@ export class Supervisor {
   #endIfIdle(): void {
     if (this.#slots.some(({ child }) => child !== undefined)) return;
     this.#killTimer?.cancel();
-    this.#end(this.#outcome);
+    this.#ending.resolve(this.#outcome);
   }
 }

@@ -1,5 +1,4 @@
 /** The result of an import, for people. */
-import { groupBy } from "../../base/algorithms/group-by.ts";
 import { IMPORT_OUTCOMES, type ImportEntry, type ImportOutcome } from "../../base/import-entry.ts";
 import { printable } from "../../base/text/fit-text.ts";
 import { plural, table } from "./print.ts";
@@ -18,13 +17,13 @@ export function importText(
   entries: readonly ImportEntry[],
   { isDryRun, isVerbose }: Readonly<Record<"isDryRun" | "isVerbose", boolean>>,
 ): string {
-  const rows = [...groupBy(entries, ({ kind }) => kind)].map(([kind, own]) => [
+  const rows = [...Map.groupBy(entries, ({ kind }) => kind)].map(([kind, own]) => [
     kind,
     ...IMPORT_OUTCOMES.map((outcome) => own.filter((entry) => entry.outcome === outcome).length || "-"),
   ]);
   const created = entries.filter(({ outcome }) => outcome === "created");
   const sections = SECTIONS.flatMap(([title, outcomes]) => {
-    const byReason = groupBy(
+    const byReason = Map.groupBy(
       entries.filter(({ outcome, reason }) => reason !== "" && outcomes.includes(outcome)),
       ({ reason }) => reason,
     );

@@ -3,7 +3,7 @@
 import { linkProblems } from "../../base/cluster/broken-links.ts";
 import { toQuireError } from "../../base/errors.ts";
 import { notConnected } from "../../base/refusals.ts";
-import { abortable, pause, withAnySignal } from "../../base/waiting.ts";
+import { abortable, anySignal, pause } from "../../base/waiting.ts";
 import { callUnary } from "../../wire/call.ts";
 import type { DescribeClusterRequest, DescribeClusterResponse } from "../../wire/generated/messages.ts";
 import { clusterService, statisticsService } from "../../wire/services.ts";
@@ -64,60 +64,58 @@ const NEW_REPORTS_AFTER_MS = 1_100;
 /** Implements `Quire.status`. @internal */
 export async function clusterStatus(parts: StatusParts, given: CallLimits): Promise<ClusterStatus> {
   checkNames("status", given, LIMIT_NAMES);
-  return await withAnySignal([given.signal, parts.closing], async (signal) => {
-    const limits = { timeoutMs: given.timeoutMs ?? parts.options.requestTimeoutMs, signal };
-    let views = await askEverybody(parts, limits);
-    const examiners = chooseExaminers(views);
-    const [examined, firstReported] = await Promise.all([
-      examine(parts, examiners, limits),
-      askForProblems(parts, examiners[0]?.address, limits),
-    ]);
-    // A broker that has started or died between two answers looks like a broken link, but not twice.
-    const isInDoubt = [views, [...views, ...examined]].some(
-      (some) => connectivityAmong(examined[0].cluster.brokers, some).brokenLinks.length > 0,
-    );
-    if (isInDoubt) views = await askEverybody(parts, limits);
-    given.signal?.throwIfAborted();
-    const merged = mergeViews(examined, views.length > 0 ? views : examined);
-    const askAgain = (): Promise<Reported> => askForProblems(parts, examiners[0]?.address, limits);
-    const reported = await completed(firstReported, merged, () =>
-      pause(parts.ports.clock, NEW_REPORTS_AFTER_MS, signal).then(askAgain),
-    );
-    given.signal?.throwIfAborted();
-    const upheld = reported.problems.filter((problem) => isUpheld(problem, merged));
-    const ofLinks = problemsOfLinks(merged, reported.problems, parts.ports.clock.wallMs());
-    return { ...merged, ...reported, problems: [...ofLinks, ...upheld] };
-  });
+  const signal = anySignal(given.signal, parts.closing);
+  const limits = { timeoutMs: given.timeoutMs ?? parts.options.requestTimeoutMs, signal };
+  let views = await askEverybody(parts, limits);
+  const examiners = chooseExaminers(views);
+  const [examined, firstReported] = await Promise.all([
+    examine(parts, examiners, limits),
+    askForProblems(parts, examiners[0]?.address, limits),
+  ]);
+  // A broker that has started or died between two answers looks like a broken link, but not twice.
+  const isInDoubt = [views, [...views, ...examined]].some(
+    (some) => connectivityAmong(examined[0].cluster.brokers, some).brokenLinks.length > 0,
+  );
+  if (isInDoubt) views = await askEverybody(parts, limits);
+  given.signal?.throwIfAborted();
+  const merged = mergeViews(examined, views.length > 0 ? views : examined);
+  const askAgain = (): Promise<Reported> => askForProblems(parts, examiners[0]?.address, limits);
+  const reported = await completed(firstReported, merged, () =>
+    pause(parts.ports.clock, NEW_REPORTS_AFTER_MS, signal).then(askAgain),
+  );
+  given.signal?.throwIfAborted();
+  const upheld = reported.problems.filter((problem) => isUpheld(problem, merged));
+  const ofLinks = problemsOfLinks(merged, reported.problems, parts.ports.clock.wallMs());
+  return { ...merged, ...reported, problems: [...ofLinks, ...upheld] };
 }
 
 /** Returns one view of each broker that answers in time, directly or through another broker. */
 async function askEverybody(parts: StatusParts, { timeoutMs, signal: cancelled }: Limits): Promise<Answer[]> {
   const { options, metadata, ports } = parts;
   const ended = new AbortController();
-  return await withAnySignal([cancelled, ended.signal], async (signal) => {
-    const limits = { timeoutMs: Math.min(timeoutMs, VIEW_MS_MAX), signal };
-    const ask = (address: string, nodeId: number): Promise<Answer> =>
-      askAt(parts, address, { nodeId, skipReplicas: true }, limits);
-    const brokers = metadata.cache.brokers();
-    const direct = brokers.map(({ address, nodeId }) => ({ nodeId, answer: ask(address, nodeId) }));
-    const entries = options.brokers.filter((entry) => brokers.every(({ address }) => address !== entry));
-    const firstHand = [...direct.map(({ answer }) => answer), ...entries.map((entry) => ask(entry, 0))];
-    const askThroughOther = async (nodeId: number, answer: Promise<Answer>): Promise<Answer> => {
-      await Promise.race([Promise.allSettled([answer]), pause(ports.clock, DETOUR_AFTER_MS, signal)]);
-      signal.throwIfAborted();
-      const other = await Promise.any([answer, ...firstHand.map(async (view) => ifConnected(await view, nodeId))]);
-      return other.nodeId === nodeId ? other : await ask(other.address, nodeId);
-    };
-    const timer = ports.clock.after(limits.timeoutMs, () => ended.abort());
-    // Every promise gets a handler now, because the loser of a race fails later.
-    void Promise.allSettled(firstHand);
-    const outcomes = await Promise.allSettled(
-      direct.map(({ nodeId, answer }) => Promise.any([answer, askThroughOther(nodeId, answer)])),
-    );
-    timer.cancel();
-    ended.abort();
-    return outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? outcome.value : []));
-  });
+  const signal = anySignal(cancelled, ended.signal);
+  const limits = { timeoutMs: Math.min(timeoutMs, VIEW_MS_MAX), signal };
+  const ask = (address: string, nodeId: number): Promise<Answer> =>
+    askAt(parts, address, { nodeId, skipReplicas: true }, limits);
+  const brokers = metadata.cache.brokers();
+  const direct = brokers.map(({ address, nodeId }) => ({ nodeId, answer: ask(address, nodeId) }));
+  const entries = options.brokers.filter((entry) => brokers.every(({ address }) => address !== entry));
+  const firstHand = [...direct.map(({ answer }) => answer), ...entries.map((entry) => ask(entry, 0))];
+  const askThroughOther = async (nodeId: number, answer: Promise<Answer>): Promise<Answer> => {
+    await Promise.race([Promise.allSettled([answer]), pause(ports.clock, DETOUR_AFTER_MS, signal)]);
+    signal.throwIfAborted();
+    const other = await Promise.any([answer, ...firstHand.map(async (view) => ifConnected(await view, nodeId))]);
+    return other.nodeId === nodeId ? other : await ask(other.address, nodeId);
+  };
+  const timer = ports.clock.after(limits.timeoutMs, () => ended.abort());
+  // Every promise gets a handler now, because the loser of a race fails later.
+  void Promise.allSettled(firstHand);
+  const outcomes = await Promise.allSettled(
+    direct.map(({ nodeId, answer }) => Promise.any([answer, askThroughOther(nodeId, answer)])),
+  );
+  timer.cancel();
+  ended.abort();
+  return outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? outcome.value : []));
 }
 
 function ifConnected(view: Answer, nodeId: number): Answer {

@@ -5,7 +5,7 @@ import { limits as bounds } from "../../base/limits.ts";
 import type { Clock } from "../../base/ports.ts";
 import { Backoff } from "../../base/retry.ts";
 import { shown } from "../../base/shown.ts";
-import { pause } from "../../base/waiting.ts";
+import { anySignal, pause } from "../../base/waiting.ts";
 import type { PartitionTargetMessage, PlanMovesRequest } from "../../wire/generated/messages.ts";
 import type { Init } from "../../wire/messages/messages.ts";
 import type { UnaryMethod } from "../../wire/method.ts";
@@ -322,7 +322,7 @@ export class Operations {
     isDone: (progress: Progress) => boolean,
     options: WaitOptions<Progress>,
   ): Promise<Progress> {
-    const ended = options.signal === undefined ? this.#closing : AbortSignal.any([options.signal, this.#closing]);
+    const ended = anySignal(options.signal, this.#closing);
     const backoff = new Backoff(POLL_MS_MIN, POLL_MS_MAX);
     for (;;) {
       const outcome = await ask().catch(toQuireError);

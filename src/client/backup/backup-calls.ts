@@ -1,5 +1,4 @@
 import { authorshipIn, type WithAuthorship } from "../../base/access/authors.ts";
-import { groupBy } from "../../base/algorithms/group-by.ts";
 import { QuireError } from "../../base/errors.ts";
 import { normalFilter } from "../../base/filters/filter.ts";
 import { backupLimits, kafkaGroupLimits, limits } from "../../base/limits.ts";
@@ -94,8 +93,7 @@ export class BackupCalls {
 
   /** Returns the backup calls of a protocol. */
   of<Calls>(callsClass: new (client: BackupClient) => Calls): Calls {
-    if (!this.#ofProtocols.has(callsClass)) this.#ofProtocols.set(callsClass, new callsClass(this.#client));
-    return this.#ofProtocols.get(callsClass) as Calls;
+    return this.#ofProtocols.getOrInsertComputed(callsClass, () => new callsClass(this.#client)) as Calls;
   }
 
   /** Asks the controller first, because another broker may not know the newest topics and partitions yet. */
@@ -159,7 +157,7 @@ export class BackupCalls {
       for (const [at, place] of places.entries()) {
         if (partitions[at] !== undefined) continue;
         const leader = await this.#leaders.leaderOf(place);
-        if (byLeader.get(leader)?.push(at) === undefined) byLeader.set(leader, [at]);
+        byLeader.getOrInsert(leader, []).push(at);
       }
       for (const outcome of await Promise.allSettled([...byLeader.values()].map(askLeader)))
         if (outcome.status === "rejected") throw outcome.reason;
@@ -302,7 +300,7 @@ export class BackupCalls {
   /** Returns the errors of single partitions. The group must have no members. */
   async setKafkaOffsets(kafkaGroup: string, positions: readonly KafkaPosition[]): Promise<QuireError[]> {
     const errors: QuireError[] = [];
-    for (const [topic, rest] of groupBy(positions, (position) => position.topic)) {
+    for (const [topic, rest] of Map.groupBy(positions, (position) => position.topic)) {
       const hasMetadata = rest.some(({ metadata }) => metadata);
       while (rest.length > 0) {
         const own = rest.splice(0, hasMetadata ? kafkaGroupLimits.offsetMetadataAtOnce : rest.length);

@@ -1,4 +1,3 @@
-import { CallSignal } from "../../base/call-signal.ts";
 import { QuireError } from "../../base/errors.ts";
 import { onAbort } from "../../base/on-abort.ts";
 import type { Clock, Timer } from "../../base/ports.ts";
@@ -99,14 +98,15 @@ export class BrokerWaits {
     signal: AbortSignal,
     run: (signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
-    const ended = new CallSignal();
+    const ended = new AbortController();
     if (signal.aborted) ended.abort(signal.reason);
     const stopListening = onAbort(signal, () => ended.abort(signal.reason));
     const stopWaiting = this.add(terms, (error) => ended.abort(error));
     try {
-      return await run(ended);
+      return await run(ended.signal);
     } catch (thrown) {
-      throw ended.reason instanceof BrokerLeftError ? ended.reason : thrown;
+      const { reason } = ended.signal;
+      throw reason instanceof BrokerLeftError ? reason : thrown;
     } finally {
       stopListening();
       stopWaiting();

@@ -1,6 +1,6 @@
 import { GrpcStatus, QuireError, toQuireError } from "../../base/errors.ts";
 import { isAtLimit, mayRetryRead, retryDelayMs } from "../../base/retry.ts";
-import { abortable, pause, withAnySignal } from "../../base/waiting.ts";
+import { abortable, anySignal, pause } from "../../base/waiting.ts";
 import { callUnary } from "../../wire/call.ts";
 import type { Init } from "../../wire/messages/messages.ts";
 import type { UnaryMethod } from "../../wire/method.ts";
@@ -115,11 +115,8 @@ export class Calls {
     limits: CallLimits,
     attempts: Attempts,
   ): Promise<Response> {
-    const attempt = (signal: AbortSignal): Promise<Response> =>
-      this.#attempt(method, request, limits, { ...attempts, signal });
-    return limits.signal === undefined
-      ? attempt(this.#closing)
-      : withAnySignal([limits.signal, this.#closing], attempt);
+    const signal = anySignal(limits.signal, this.#closing);
+    return this.#attempt(method, request, limits, { ...attempts, signal });
   }
 
   async #attempt<Request, Response>(

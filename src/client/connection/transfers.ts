@@ -48,9 +48,7 @@ export class Transfers {
 
   /** Returns the one instance of a client. */
   static of(metadata: Metadata, clock: Clock): Transfers {
-    const transfers = Transfers.#byClient.get(metadata) ?? new Transfers(metadata, clock);
-    Transfers.#byClient.set(metadata, transfers);
-    return transfers;
+    return Transfers.#byClient.getOrInsertComputed(metadata, () => new Transfers(metadata, clock));
   }
 
   /** Makes a call that can be repeated. A `timeoutMs` in `limits` is never extended. */

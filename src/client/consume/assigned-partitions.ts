@@ -156,14 +156,8 @@ export class AssignedPartitions {
    * Groups partitions by leader, so that a leader that does not answer delays only the claims of its own partitions.
    */
   #byLeader(partitions: readonly Owned[]): Iterable<readonly Owned[]> {
-    const groups = new Map<number, Owned[]>();
-    for (const owned of partitions) {
-      const nodeId = this.#parts.metadata.cache.leader(owned.topic, owned.partition)?.nodeId ?? 0;
-      const group = groups.get(nodeId);
-      if (group === undefined) groups.set(nodeId, [owned]);
-      else group.push(owned);
-    }
-    return groups.values();
+    const { cache } = this.#parts.metadata;
+    return Map.groupBy(partitions, ({ topic, partition }) => cache.leader(topic, partition)?.nodeId ?? 0).values();
   }
 
   #start(owned: Owned, start: StartOffset): void {

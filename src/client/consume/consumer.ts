@@ -96,9 +96,8 @@ export class Consumer implements AsyncDisposable {
   readonly #memberEnded = new AbortController();
   /** Aborted when `close` no longer waits for handler calls and commits. */
   readonly #drainEnded = new AbortController();
-  readonly #joined: Promise<void>;
-  #settleJoined: (error?: unknown) => void = () => {};
-  #settleDone: () => void = () => {};
+  readonly #joined = Promise.withResolvers<void>();
+  readonly #done = Promise.withResolvers<void>();
   #isJoined = false;
   #hasGroupBegun = false;
   /** The last error while joining the group. It is appended to the error message if joining times out. */
@@ -120,12 +119,7 @@ export class Consumer implements AsyncDisposable {
     this.memberId = ports.random.uuid();
     this.#options = options;
     this.#parts = parts;
-    this.done = new Promise((resolve, reject) => {
-      this.#settleDone = () => (this.#failure === undefined ? resolve() : reject(this.#failure.error));
-    });
-    this.#joined = new Promise((resolve, reject) => {
-      this.#settleJoined = (error) => (error === undefined ? resolve() : reject(error));
-    });
+    this.done = this.#done.promise;
     const activity = new HandlerActivity();
     const { logger } = clientOptions;
     const runner = new HandlerRunner<unknown>({
@@ -199,10 +193,10 @@ export class Consumer implements AsyncDisposable {
       const message =
         `group ${this.group} did not accept the consumer within ${options.adminTimeoutMs} ` +
         `ms (adminTimeoutMs)${this.#joinProblem}`;
-      this.#settleJoined(new QuireError("DEADLINE", message));
+      this.#joined.reject(new QuireError("DEADLINE", message));
     });
     try {
-      await (signal === undefined ? this.#joined : abortable(this.#joined, signal));
+      await (signal === undefined ? this.#joined.promise : abortable(this.#joined.promise, signal));
     } catch (thrown) {
       // The caller gets this error, so it must not also cause an unhandled rejection of `done`.
       this.done.catch(() => {});
@@ -281,8 +275,9 @@ export class Consumer implements AsyncDisposable {
     this.#member.leave();
     await pause(clock, LEAVE_MS, memberEnded);
     this.#stopListening();
-    this.#settleJoined(this.#failure?.error ?? closedError());
-    this.#settleDone();
+    this.#joined.reject(this.#failure?.error ?? closedError());
+    if (this.#failure === undefined) this.#done.resolve();
+    else this.#done.reject(this.#failure.error);
     this.#parts.onEnd(this);
   }
 
@@ -294,7 +289,7 @@ export class Consumer implements AsyncDisposable {
         this.#isJoined = true;
         this.#hasGroupBegun ||= event.hasBegun;
         logger.debug({ group, memberId, coordinator: event.coordinatorNodeId }, "joined the consumer group");
-        this.#settleJoined();
+        this.#joined.resolve();
         break;
       case "assignment":
         if (this.#closing === undefined) this.#partitions.assign(event.stream, event.version, event.partitions);

@@ -108,8 +108,7 @@ export class Partitioner {
     const loads = new Map<number, { partitions: number; batches: number }>();
     const partitions = leaders.map(({ nodeId }, partition) => {
       const batches = this.#pendingBatches(partition);
-      const leader = loads.get(nodeId) ?? { partitions: 0, batches: 0 };
-      loads.set(nodeId, leader);
+      const leader = loads.getOrInsertComputed(nodeId, () => ({ partitions: 0, batches: 0 }));
       leader.partitions += 1;
       leader.batches += batches;
       return { partition, batches, leader };

@@ -163,12 +163,11 @@ export class Producer {
   #partsFor({ epochs, timeoutMs, onAccepted, onGap }: TransactionOfPartition): PartitionProducerParts {
     const { ports, metadata, buffer, encoders, released, compressor, connectionTo, onBusy, onIdle, onChange } =
       this.#parts;
-    const options = this.#transactionOptions.get(timeoutMs) ?? {
+    const options = this.#transactionOptions.getOrInsertComputed(timeoutMs, () => ({
       ...this.#options,
       acks: "quorum",
       deliveryTimeoutMs: timeoutMs,
-    };
-    this.#transactionOptions.set(timeoutMs, options);
+    }));
     const identity = { epochs: () => epochs, renew: onGap, error: undefined };
     return {
       options,

@@ -72,9 +72,9 @@ export class RouteLookups {
    * exist.
    */
   waitForPartition(partition: number, send: WaitingSend, bytes: number): void {
-    const lookup =
-      this.#partitionLookups.get(partition) ?? this.#lookUp(() => this.#partitionLookups.delete(partition), partition);
-    this.#partitionLookups.set(partition, lookup);
+    const lookup = this.#partitionLookups.getOrInsertComputed(partition, () =>
+      this.#lookUp(() => this.#partitionLookups.delete(partition), partition),
+    );
     this.#wait(lookup, send, bytes);
   }
 

@@ -150,10 +150,7 @@ export class SendWindow {
   room(): Promise<void> {
     if (!this.isFull) return Promise.resolve();
     if (this.#waiting === undefined) {
-      let open = (): void => {};
-      const opened = new Promise<void>((resolve) => {
-        open = resolve;
-      });
+      const { promise: opened, resolve: open } = Promise.withResolvers<void>();
       this.#waiting = { opened, open };
       this.#timer = this.#clock.after(OVERDUE_DELAYS * this.#controller.expectedDelayMs, () => this.#open());
     }

@@ -144,9 +144,10 @@ export class WorkLinks {
         { topic, nodeId, leaseMs },
         "jobs from a broker do not arrive within leaseMs; raise it if the link is slow",
       );
-    const congestion = this.#congestions.get(nodeId) ?? new Congestion({ leaseMs, silenceMs: options.silenceMs }, warn);
-    this.#congestions.set(nodeId, congestion);
-    return congestion;
+    return this.#congestions.getOrInsertComputed(
+      nodeId,
+      () => new Congestion({ leaseMs, silenceMs: options.silenceMs }, warn),
+    );
   }
 
   #closed(link: WorkLink, error: QuireError): void {

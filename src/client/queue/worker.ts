@@ -67,7 +67,7 @@ export class Worker implements AsyncDisposable {
   readonly #window: JobWindow;
   readonly #verdicts: Record<JobVerdict, number> = { accepted: 0, late: 0, lost: 0, unknown: 0 };
   readonly #cleanUps: (() => void)[] = [];
-  #settleDone: (error: QuireError | undefined) => void = () => {};
+  readonly #done = Promise.withResolvers<void>();
   #phase: "working" | "draining" | "answering" | "leaving" | "closed" = "working";
   #phaseTimer: Timer | undefined;
   #failure: QuireError | undefined;
@@ -81,9 +81,7 @@ export class Worker implements AsyncDisposable {
     this.#options = options;
     this.#parts = parts;
     this.#window = new JobWindow(concurrency, batches?.size);
-    this.done = new Promise((resolve, reject) => {
-      this.#settleDone = (error) => (error === undefined ? resolve() : reject(error));
-    });
+    this.done = this.#done.promise;
     this.#links = new WorkLinks({
       ...parts,
       topic,
@@ -341,7 +339,8 @@ export class Worker implements AsyncDisposable {
     this.#commits.close();
     for (const link of this.#links.all) link.close(reason);
     this.#parts.onEnd();
-    this.#settleDone(this.#failure);
+    if (this.#failure === undefined) this.#done.resolve();
+    else this.#done.reject(this.#failure);
     for (const cleanUp of this.#cleanUps.splice(0)) cleanUp();
   }
 }

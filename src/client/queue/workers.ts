@@ -1,7 +1,7 @@
 import { types } from "node:util";
 import { QuireError } from "../../base/errors.ts";
 import type { Timer } from "../../base/ports.ts";
-import { abortable } from "../../base/waiting.ts";
+import { abortable, anySignal } from "../../base/waiting.ts";
 import { closedError } from "../connection/connections.ts";
 import type { MemberHandles } from "../consume/member-handles.ts";
 import { checkedJobs } from "../schema/checked-reading.ts";
@@ -82,7 +82,7 @@ export class Workers {
     // The first handler may block the event loop, so the thread that then renews the leases must run before.
     const renewal = members.renewLeases({ queueId, workerId: id, leaseMs, blockedMsMax });
     try {
-      await abortable(renewal.started, signal === undefined ? closing : AbortSignal.any([signal, closing]));
+      await abortable(renewal.started, anySignal(signal, closing));
       if (this.#isClosed) throw closedError();
     } catch (thrown) {
       renewal.stop();

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.ts";
 import type { Filter } from "../../base/filters/filter.ts";
 import { onAbort } from "../../base/on-abort.ts";
-import { abortable, withAnySignal } from "../../base/waiting.ts";
+import { abortable, anySignal } from "../../base/waiting.ts";
 import { BodyDecompressor } from "../compression/body-decompressor.ts";
 import type { CallLimits } from "../connection/calls.ts";
 import type { Connections } from "../connection/connections.ts";
@@ -144,7 +144,7 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
   /** Aborted when the reader is closed, or the signal of the program is aborted. A client closes its open readers. */
   get #stopSignal(): AbortSignal {
     const { signal } = this.#options;
-    this.#stop ??= signal === undefined ? this.#closed.signal : AbortSignal.any([this.#closed.signal, signal]);
+    this.#stop ??= anySignal(this.#closed.signal, signal);
     return this.#stop;
   }
 
@@ -168,9 +168,7 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
   }
 
   #start(): Promise<ReadSession> {
-    this.#starting ??= withAnySignal([this.#parts.closing, this.#closed.signal, this.#options.signal], (stop) =>
-      this.#open(stop),
-    );
+    this.#starting ??= this.#open(anySignal(this.#parts.closing, this.#closed.signal, this.#options.signal));
     return this.#starting;
   }
 

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { QuireError } from "../../base/errors.ts";
 import { checkSubjectName } from "../../base/names.ts";
 import { SCHEMAS_TOPIC } from "../../base/topics/schemas-topic.ts";
-import { pause, withAnySignal } from "../../base/waiting.ts";
+import { anySignal, pause } from "../../base/waiting.ts";
 import type { CallLimits } from "../connection/calls.ts";
 import { checkNames, checkNumber } from "../options/option-checks.ts";
 import type { Topic } from "../topic.ts";
@@ -45,9 +45,7 @@ export async function withStore<Result>(
     ),
   );
   try {
-    return await withAnySignal([timeout.signal, parts.closing, limits.signal], (signal) =>
-      run(new SchemaStore(parts, signal)),
-    );
+    return await run(new SchemaStore(parts, anySignal(timeout.signal, parts.closing, limits.signal)));
   } finally {
     timer.cancel();
   }
@@ -181,8 +179,7 @@ export class SchemaStore {
       })) {
         const change = toChange(value);
         if (change === undefined || (only !== undefined && change.subject !== only)) continue;
-        const state = subjects.get(change.subject) ?? emptySubject();
-        subjects.set(change.subject, state);
+        const state = subjects.getOrInsertComputed(change.subject, emptySubject);
         applyChange(state, change, timestampMs);
       }
     } catch (error) {

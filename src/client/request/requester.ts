@@ -1,7 +1,6 @@
 import { QuireError, toQuireError } from "../../base/errors.ts";
 import { onAbort } from "../../base/on-abort.ts";
 import type { Clock, Logger } from "../../base/ports.ts";
-import { deferred } from "../../base/waiting.ts";
 import { closedError } from "../connection/connections.ts";
 import type { Metadata } from "../connection/metadata.ts";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.ts";
@@ -67,8 +66,8 @@ export class Requester {
     const inbox = this.#inboxOf(topic);
     // The inbox may call from the context of another request, so the record is sent here, where the span of the caller
     // is active.
-    const ready = deferred<number | undefined>();
-    const replied = deferred<ReceivedRecord<unknown>>();
+    const ready = Promise.withResolvers<number | undefined>();
+    const replied = Promise.withResolvers<ReceivedRecord<unknown>>();
     const sent = ready.promise.then((partition) =>
       partition === undefined ? undefined : send(requestHeaders({ id, partition, deadlineMs })),
     );
@@ -98,17 +97,16 @@ export class Requester {
 
   #inboxOf<Value, Input>(requests: Topic<Value, Input>): Inbox {
     const { name } = requests;
-    let inbox = this.#inboxes.get(name);
-    if (inbox === undefined) {
-      inbox = new Inbox({
-        requests,
-        replies: this.#parts.replyTopicOf(name),
-        ports: this.#parts.ports,
-        onEnd: () => this.#inboxes.delete(name),
-      });
-      this.#inboxes.set(name, inbox);
-    }
-    return inbox;
+    return this.#inboxes.getOrInsertComputed(
+      name,
+      () =>
+        new Inbox({
+          requests,
+          replies: this.#parts.replyTopicOf(name),
+          ports: this.#parts.ports,
+          onEnd: () => this.#inboxes.delete(name),
+        }),
+    );
   }
 }
 

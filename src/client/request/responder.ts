@@ -1,5 +1,6 @@
 import { QuireError, toQuireError } from "../../base/errors.ts";
 import type { Clock, Logger } from "../../base/ports.ts";
+import { anySignal } from "../../base/waiting.ts";
 import { checkNames, refuse } from "../options/option-checks.ts";
 import type { Job } from "../queue/job.ts";
 import type { WorkOptions } from "../queue/work-options.ts";
@@ -130,11 +131,11 @@ function contextOf<Value>(job: Job<Value>, address?: ReplyAddress, deadline?: Ab
   let stopSignal: AbortSignal | undefined;
   return {
     get signal() {
-      signal ??= either(job.signal, deadline);
+      signal ??= anySignal(job.signal, deadline);
       return signal;
     },
     get stopSignal() {
-      stopSignal ??= either(job.stopSignal, deadline);
+      stopSignal ??= anySignal(job.stopSignal, deadline);
       return stopSignal;
     },
     key: job.key,
@@ -143,17 +144,6 @@ function contextOf<Value>(job: Job<Value>, address?: ReplyAddress, deadline?: Ab
     deadlineMs: address?.deadlineMs,
     expectsReply: address !== undefined,
   };
-}
-
-/** Returns a signal that is aborted with the first of two. */
-function either(one: AbortSignal, other: AbortSignal | undefined): AbortSignal {
-  if (other === undefined) return one;
-  const controller = new AbortController();
-  for (const signal of [one, other]) {
-    if (signal.aborted) controller.abort(signal.reason);
-    else signal.addEventListener("abort", () => controller.abort(signal.reason), { once: true });
-  }
-  return controller.signal;
 }
 
 const expired = (): QuireError => new QuireError("DEADLINE", "the requester waits no longer for the reply");

@@ -2,7 +2,7 @@ import { QuireError } from "../../base/errors.ts";
 import { onAbort } from "../../base/on-abort.ts";
 import { mayRetryRead, retryDelayMs } from "../../base/retry.ts";
 import { tombstoneRetentionOf } from "../../base/topics/cleanup.ts";
-import { abortable, pause } from "../../base/waiting.ts";
+import { abortable, anySignal, pause } from "../../base/waiting.ts";
 import type { Admin } from "../admin/admin.ts";
 import type { CallLimits } from "../connection/calls.ts";
 import type { OffsetLookup } from "../read/offset-lookup.ts";
@@ -219,14 +219,12 @@ export class CatchUp<Value> {
         ),
       );
     });
-    const signals = signal === undefined ? [this.#stop] : [this.#stop, signal];
-    const listeners = signals.map((source) => onAbort(source, () => ended.abort(source.reason)));
+    const stop = anySignal(this.#stop, signal, ended.signal);
     try {
-      for (const source of signals) source.throwIfAborted();
-      await abortable(wait(ended.signal), ended.signal);
+      stop.throwIfAborted();
+      await abortable(wait(stop), stop);
     } finally {
       timer.cancel();
-      for (const stopListening of listeners) stopListening();
     }
   }
 }

@@ -100,8 +100,7 @@ export class TableFeed<Value> {
     return new Promise((resolve, reject) => {
       signal.throwIfAborted();
       if (condition()) return resolve();
-      const waiters = this.#waiters.get(partition) ?? new Set();
-      this.#waiters.set(partition, waiters);
+      const waiters = this.#waiters.getOrInsertComputed(partition, () => new Set());
       const waiter = (): void => {
         if (!signal.aborted && !condition()) return;
         waiters.delete(waiter);

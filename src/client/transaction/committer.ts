@@ -204,8 +204,9 @@ export class Committer {
 
   async #awaitLookup(waiting: Waiting, { topic, chosenPartition: partition = 0 }: StagedRecord): Promise<void> {
     const key = `${partition}/${topic}`;
-    const lookup = this.#lookups.get(key) ?? this.#lookUp(topic, partition).finally(() => this.#lookups.delete(key));
-    this.#lookups.set(key, lookup);
+    const lookup = this.#lookups.getOrInsertComputed(key, () =>
+      this.#lookUp(topic, partition).finally(() => this.#lookups.delete(key)),
+    );
     waiting.resumeMs = Number.POSITIVE_INFINITY;
     const error = await lookup;
     waiting.lastError = error ?? waiting.lastError;

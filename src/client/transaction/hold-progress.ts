@@ -82,12 +82,9 @@ function byLease(requests: readonly CommitRequest[]): Item[] {
 
 /** Divides items by the group and topic on which they need permissions. */
 function byPermission(items: readonly Item[]): Item[][] {
-  const lists = new Map<string, Item[]>();
-  for (const item of items) {
-    const [{ offset, job }] = item;
-    const key = offset === undefined ? `${job?.queueId}` : `${offset.group} ${offset.topic}`;
-    if (lists.get(key)?.push(item) === undefined) lists.set(key, [item]);
-  }
+  const lists = Map.groupBy(items, ([{ offset, job }]) =>
+    offset === undefined ? `${job?.queueId}` : `${offset.group} ${offset.topic}`,
+  );
   return [...lists.values()];
 }
 

@@ -107,16 +107,11 @@ function stopSenders(
 }
 
 function byPartition(requests: readonly CommitRequest[]): StagedRecord[][] {
-  const topics = new Map<string, Map<number, StagedRecord[]>>();
-  for (const { records } of requests) {
-    for (const record of records) {
-      const partitions =
-        topics.get(record.topic) ??
-        (topics.set(record.topic, new Map()).get(record.topic) as Map<number, StagedRecord[]>);
-      if (partitions.get(record.partition)?.push(record) === undefined) partitions.set(record.partition, [record]);
-    }
-  }
-  return [...topics.values()].flatMap((partitions) => [...partitions.values()]);
+  const byTopic = Map.groupBy(
+    requests.flatMap(({ records }) => records),
+    ({ topic }) => topic,
+  );
+  return [...byTopic.values()].flatMap((records) => [...Map.groupBy(records, ({ partition }) => partition).values()]);
 }
 
 function append(

@@ -24,13 +24,7 @@ export function clientRows(
   connections: readonly ConnectionDescription[],
   { order, contains }: { readonly order: ConnectionOrder; readonly contains: string },
 ): ClientRow[] {
-  const clients = new Map<string, ConnectionDescription[]>();
-  for (const connection of connections) {
-    const key = keyOfClient(identityOf(connection));
-    const known = clients.get(key);
-    if (known === undefined) clients.set(key, [connection]);
-    else known.push(connection);
-  }
+  const clients = Map.groupBy(connections, (connection) => keyOfClient(identityOf(connection)));
   const rank = (row: ClientRow): number => rankOf(order, row.openedMs, row);
   return [...clients.values()]
     .filter((all) => all.some((connection) => connectionContains(connection, contains)))
@@ -63,7 +57,7 @@ function rowOf(all: readonly ConnectionDescription[]): ClientRow {
     bytesIn: sum("bytesIn"),
     bytesOut: sum("bytesOut"),
     requests: sum("requests"),
-    subscriptions: [...subscriptions.values()].slice(0, connectionLimits.subscriptions),
+    subscriptions: subscriptions.values().take(connectionLimits.subscriptions).toArray(),
     hasMoreSubscriptions:
       subscriptions.size > connectionLimits.subscriptions || all.some((each) => each.hasMoreSubscriptions),
   };

@@ -1,7 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { unreachable } from "../../base/assert.ts";
 import { MIB } from "../../base/limits.ts";
-import { onAbort } from "../../base/on-abort.ts";
 import { type Clock, type Logger, silentLogger } from "../../base/ports.ts";
 import { systemClock, systemRandom } from "../../base/system-ports.ts";
 import { type ConnectOptions, connect, type Quire } from "../../client/index.ts";
@@ -240,13 +239,8 @@ function closedSignal(response: ServerResponse, closing: AbortSignal): AbortSign
   const closed = new AbortController();
   const leave = (): void => closed.abort(new HttpError(499, "the browser has closed the request"));
   if (response.destroyed) leave();
-  // `AbortSignal.any` would keep a reference for each request until the console closes.
-  const forget = onAbort(closing, () => closed.abort(closing.reason));
-  response.once("close", () => {
-    forget();
-    leave();
-  });
-  return closed.signal;
+  else response.once("close", leave);
+  return AbortSignal.any([closed.signal, closing]);
 }
 
 const TOTAL_BYTES = 96 * MIB;

@@ -1,7 +1,6 @@
 /** What a growth would mean for the present users of a topic. The console and `quire topic update` show it. */
 
 import { hostOf } from "../../base/address.ts";
-import { groupBy } from "../../base/algorithms/group-by.ts";
 import { toRefusal } from "../../base/errors.ts";
 import { describeQueue } from "../../base/queues/served-queue.ts";
 import { printable } from "../../base/text/fit-text.ts";
@@ -167,7 +166,7 @@ function unorderedClients(
 ): string[] {
   const lines = (title: (protocol: string) => string, some: readonly ConnectionDescription[]): string[] =>
     Array.from(
-      groupBy(some, ({ protocol }) => protocol),
+      Map.groupBy(some, ({ protocol }) => protocol),
       ([protocol, ofProtocol]) => `${title(protocol)}: ${namesOf(ofProtocol)}`,
     );
   return [

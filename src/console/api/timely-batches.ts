@@ -1,4 +1,5 @@
 import type { Clock } from "../../base/ports.ts";
+import { anySignal } from "../../base/waiting.ts";
 import { QuireError, type ReadOptions, type ReceivedBatch, type Topic } from "../../client/index.ts";
 
 /** Longer than an election and the start of a stream. */
@@ -16,7 +17,7 @@ export async function* timelyBatches<Value>(
   clock: Clock,
 ): AsyncGenerator<ReceivedBatch<Value>, undefined> {
   const silence = new AbortController();
-  const signal = options.signal === undefined ? silence.signal : AbortSignal.any([options.signal, silence.signal]);
+  const signal = anySignal(options.signal, silence.signal);
   const batches = topic.read({ ...options, signal }).batches();
   const seconds = SILENCE_MS / 1_000;
   const end = (): void =>

@@ -44,9 +44,9 @@ export function brokerProbes(broker: BrokerSource): Readonly<Record<string, Answ
   // one.
   const metricsAs = (format: MetricsFormat, isCompressed: boolean): Promise<MetricsAnswer | undefined> => {
     const key = `${format} ${isCompressed}`;
-    const answer = underWay.get(key) ?? readMetrics(broker, format, isCompressed).finally(() => underWay.delete(key));
-    underWay.set(key, answer);
-    return answer;
+    return underWay.getOrInsertComputed(key, () =>
+      readMetrics(broker, format, isCompressed).finally(() => underWay.delete(key)),
+    );
   };
   return {
     async "/livez"(_request, response) {

@@ -61,9 +61,7 @@ export function machineProbes({ others, address, ca }: MachineProbesOptions): Re
   // Concurrent requests share one answer, because each would ask all brokers. Scrapers have been admitted before.
   const underWay = new Map<string, Promise<string>>();
   const shared = (key: string, find: () => Promise<string>): Promise<string> => {
-    const answer = underWay.get(key) ?? find().finally(() => underWay.delete(key));
-    underWay.set(key, answer);
-    return answer;
+    return underWay.getOrInsertComputed(key, () => find().finally(() => underWay.delete(key)));
   };
   return {
     async "/machine/metrics"(request, response) {
@@ -104,8 +102,7 @@ export function mergeMetrics(
     for (const family of text.split(/\n(?=# HELP )/)) {
       const [head, name] = /^# HELP (\S+)[^\n]*\n# TYPE [^\n]*\n?/.exec(family) ?? [];
       if (head === undefined || name === undefined) continue;
-      const parts = families.get(name) ?? [head.trimEnd()];
-      families.set(name, parts);
+      const parts = families.getOrInsertComputed(name, () => [head.trimEnd()]);
       const series = family.slice(head.length).trimEnd();
       if (series !== "") parts.push(label === undefined ? series : withLabel(series, label));
     }

@@ -33,8 +33,8 @@ export class Reports {
 
   *add(nodeId: NodeId, { own, lagging }: CompletenessReport): Sliced<void> {
     this.#from.add(nodeId);
-    yield* scan(own, (replica) => addTo(this.#own, { nodeId, replica }, replica.replicaSetId));
-    yield* scan(lagging, (replica) => addTo(this.#lagging, replica, replica.replicaSetId));
+    yield* scan(own, (replica) => this.#own.getOrInsert(replica.replicaSetId, []).push({ nodeId, replica }));
+    yield* scan(lagging, (replica) => this.#lagging.getOrInsert(replica.replicaSetId, []).push(replica));
   }
 
   has(from: NodeId): boolean {
@@ -46,12 +46,6 @@ export class Reports {
   lagging(id: ReplicaSetId): readonly IncompleteReplica[] {
     return this.#lagging.get(id) ?? [];
   }
-}
-
-function addTo<Item>(lists: Map<ReplicaSetId, Item[]>, item: Item, id: ReplicaSetId): void {
-  const list = lists.get(id);
-  if (list === undefined) lists.set(id, [item]);
-  else list.push(item);
 }
 
 export interface Evidence {

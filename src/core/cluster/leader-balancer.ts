@@ -180,8 +180,7 @@ export class LeaderBalancer {
   #shortUntilMs(id: ReplicaSetId, topic: string, brokers: Pick<Misplaced, "leader" | "preferred">): number {
     const { view, clock, hasShortLog } = this.#options;
     if (hasShortLog?.(topic, brokers) !== true || view.diskHealthOf(brokers.leader) !== "healthy") return 0;
-    const sinceMs = this.#shortSinceMs.get(id) ?? clock.monotonicMs();
-    this.#shortSinceMs.set(id, sinceMs);
+    const sinceMs = this.#shortSinceMs.getOrInsertComputed(id, () => clock.monotonicMs());
     return sinceMs + SHORT_LOG_MS;
   }
 

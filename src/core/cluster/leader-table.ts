@@ -44,7 +44,7 @@ export class LeaderTable {
     if (row === undefined ? (this.#resigned.get(id) ?? 0) > term : row.term >= term) return false;
     this.forget(id);
     this.#rows.set(id, { term, nodeId, sinceMs: nowMs, isServing: false });
-    this.#ledBy.set(nodeId, (this.#ledBy.get(nodeId) ?? new Set<ReplicaSetId>()).add(id));
+    this.#ledBy.getOrInsertComputed(nodeId, () => new Set<ReplicaSetId>()).add(id);
     return true;
   }
 

@@ -31,8 +31,7 @@ export class LearnerCatchUp {
     learner: ReplicaId,
     nowMs: number,
   ): boolean {
-    const rounds = this.#rounds.get(leader.replicaSetId) ?? new Map<ReplicaId, Round>();
-    this.#rounds.set(leader.replicaSetId, rounds);
+    const rounds = this.#rounds.getOrInsertComputed(leader.replicaSetId, () => new Map<ReplicaId, Round>());
     const match = leader.matchOf(learner);
     const goal = leader.log.lastIndex;
     if (match !== undefined && match >= leader.commitIndex) return true;

@@ -103,10 +103,7 @@ export class Reconciler {
   /** The last logged failure of each replica set. The next attempt does not log the same failure again. */
   readonly #failures = new Map<ReplicaSetId, string>();
   #replaced = false;
-  #stop: () => void = () => undefined;
-  readonly #stopping = new Promise<void>((resolve) => {
-    this.#stop = resolve;
-  });
+  readonly #stopping = Promise.withResolvers<void>();
 
   constructor(options: ReconcilerOptions) {
     this.#options = options;
@@ -185,7 +182,7 @@ export class Reconciler {
 
   async stop(): Promise<void> {
     this.#unwatch();
-    this.#stop();
+    this.#stopping.resolve();
     await Promise.all([this.#replicas.stop(), this.#configurations.stop(), this.#removals.stop()]);
   }
 
@@ -407,7 +404,8 @@ export class Reconciler {
     // `stop` does not wait for the change, because a change without a quorum may take a long time to fail. The next
     // leader completes or repeats the change.
     const changed = replica.reconfigure({ ...plan.target, basis }).then(() => true);
-    if (await Promise.race([changed, this.#stopping])) logger.info(change, "changed the members of a replica set");
+    if (await Promise.race([changed, this.#stopping.promise]))
+      logger.info(change, "changed the members of a replica set");
     this.#configurations.add(id);
     return "done";
   }
@@ -419,7 +417,7 @@ export class Reconciler {
         () => true,
         () => false,
       );
-      if ((await Promise.race([moved, this.#stopping])) !== false) return "done";
+      if ((await Promise.race([moved, this.#stopping.promise])) !== false) return "done";
     }
     return "again";
   }

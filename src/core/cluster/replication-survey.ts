@@ -116,8 +116,7 @@ export class ReplicationSurvey {
     for (const members of [configuration.voters, configuration.learners]) {
       for (const { replicaId, nodeId } of members) {
         if (replicaId === leader.replicaId || joining?.some((replica) => replica.replicaId === replicaId)) continue;
-        const lack = missing.get(nodeId) ?? { records: 0, bytes: 0 };
-        missing.set(nodeId, lack);
+        const lack = missing.getOrInsertComputed(nodeId, () => ({ records: 0, bytes: 0 }));
         const isDown = !this.#options.view.isAlive(nodeId);
         isAnyDown ||= isDown;
         if (!isDown && (leader.matchOf(replicaId) ?? 0) >= log.lastIndex) continue;

@@ -1,4 +1,3 @@
-import { groupBy } from "../../base/algorithms/group-by.ts";
 import type { ReplicaSetId } from "../../base/ids.ts";
 import type { Clock } from "../../base/ports.ts";
 import { standsIn } from "./shown-leader.ts";
@@ -50,7 +49,7 @@ export function untilOwnUnparked(
     return id !== undefined && standsIn(view, id) ? { topic: at.topic, id } : [];
   });
   if (own.length === 0) return undefined;
-  const byTopic = [...groupBy(own, ({ topic }) => topic)];
+  const byTopic = [...Map.groupBy(own, ({ topic }) => topic)];
   return Promise.all(
     byTopic.map(([topic, some]) =>
       untilUnparked(

@@ -73,7 +73,7 @@ function areTermsKnown(self: ReplicaId, own: Omit<Tail, "log">, replies: Readonl
 
 /** Whether the replies show the present leader, and this replica is no voter in that leader's configuration. */
 function isKnownLearner<P>(state: State<P>, replies: ReadonlyMap<ReplicaId, TailReply>): boolean {
-  const leader = [...replies.values()].find(({ leads, term }) => leads && term === termOf(state));
+  const leader = replies.values().find(({ leads, term }) => leads && term === termOf(state));
   if (leader === undefined || isVoterOf(leader.configuration, state.self)) return false;
   return hasQuorum(leader.configuration, "election", (id) => (replies.get(id)?.log ?? "damaged") !== "damaged");
 }

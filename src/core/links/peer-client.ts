@@ -1,5 +1,4 @@
 import type { Metadata } from "@grpc/grpc-js";
-import { CallSignal } from "../../base/call-signal.ts";
 import { QuireError, toQuireError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { onAbort } from "../../base/on-abort.ts";
@@ -25,7 +24,7 @@ export interface PeerCallOptions {
 
 interface Call {
   readonly nodeId: number | undefined;
-  readonly ended: CallSignal;
+  readonly ended: AbortController;
 }
 
 interface Connection {
@@ -106,7 +105,7 @@ export class PeerClient {
     const startedMs = this.#clock.monotonicMs();
     connection.calls += 1;
     connection.nodeId = nodeId ?? connection.nodeId;
-    const call: Call = { nodeId, ended: new CallSignal() };
+    const call: Call = { nodeId, ended: new AbortController() };
     this.#calls.add(call);
     const cancel = (): void => call.ended.abort(signal?.reason);
     if (signal?.aborted === true) cancel();
@@ -115,11 +114,11 @@ export class PeerClient {
     try {
       return await callUnary(connection.channel, method, request, {
         ...options,
-        signal: call.ended,
+        signal: call.ended.signal,
         deadline: this.#clock.wallMs() + timeoutMs,
       });
     } catch (thrown) {
-      const error = this.#calls.has(call) ? toQuireError(thrown) : toQuireError(call.ended.reason);
+      const error = this.#calls.has(call) ? toQuireError(thrown) : toQuireError(call.ended.signal.reason);
       failure = error.reason;
       throw error;
     } finally {

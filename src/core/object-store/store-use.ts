@@ -3,9 +3,10 @@
  * name different settings.
  */
 import { QuireError } from "../../base/errors.ts";
+import { onAbort } from "../../base/on-abort.ts";
 import type { Clock } from "../../base/ports.ts";
 import { StoreFull } from "../../base/store-failures.ts";
-import { abortable, withAnySignal } from "../../base/waiting.ts";
+import { abortable } from "../../base/waiting.ts";
 
 export type Verb = "write" | "read" | "list" | "delete";
 
@@ -115,11 +116,14 @@ export async function within<T>(
   run: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   outer?.throwIfAborted();
-  const late = new AbortController();
-  const timer = clock.after(ms, () => late.abort(new NoAnswer(ms)));
+  const ended = new AbortController();
+  const timer = clock.after(ms, () => ended.abort(new NoAnswer(ms)));
+  // `run` may leave listeners behind. With `AbortSignal.any`, `outer` would keep them until the broker stops.
+  const stopListening = outer && onAbort(outer, () => ended.abort(outer.reason));
   try {
-    return await withAnySignal([outer, late.signal], (signal) => abortable(run(signal), signal));
+    return await abortable(run(ended.signal), ended.signal);
   } finally {
+    stopListening?.();
     timer.cancel();
   }
 }

@@ -59,11 +59,11 @@ export class Inflight {
 
   /** Adds bytes, or removes them if `bytes` is negative. Runs waiting sends while there is room. */
   count(to: NodeId, bytes: number): void {
-    let destination = this.#destinations.get(to);
-    if (destination === undefined) {
-      destination = { bytes: 0, waiting: new Fifo(), isServing: false };
-      this.#destinations.set(to, destination);
-    }
+    const destination = this.#destinations.getOrInsertComputed(to, () => ({
+      bytes: 0,
+      waiting: new Fifo(),
+      isServing: false,
+    }));
     destination.bytes += bytes;
     if (destination.isServing) return;
     destination.isServing = true;

@@ -17,11 +17,9 @@ export class ReplicationDelays {
 
   /** Returns the measurement for one follower on the broker `to`. */
   follower(to: NodeId): ReplicationDelay {
-    let seconds = this.#seconds.get(to);
-    if (seconds === undefined) {
-      seconds = this.#metrics.histogram("quire_replication_delay_seconds", { broker: String(to) });
-      this.#seconds.set(to, seconds);
-    }
+    const seconds = this.#seconds.getOrInsertComputed(to, () =>
+      this.#metrics.histogram("quire_replication_delay_seconds", { broker: String(to) }),
+    );
     return new ReplicationDelay(this.#clock, seconds);
   }
 

@@ -409,11 +409,11 @@ export class Replicator {
 
   #sentTo(to: Member): Sent {
     this.#sent ??= new Map();
-    let sent = this.#sent.get(to.replicaId);
-    if (sent === undefined) {
-      sent = { to, bytes: 0, inflight: this.#options.budget.cached, delay: this.#options.delays.follower(to.nodeId) };
-      this.#sent.set(to.replicaId, sent);
-    }
-    return sent;
+    return this.#sent.getOrInsertComputed(to.replicaId, () => ({
+      to,
+      bytes: 0,
+      inflight: this.#options.budget.cached,
+      delay: this.#options.delays.follower(to.nodeId),
+    }));
   }
 }

@@ -198,7 +198,7 @@ export class ReplicaMarks {
     if (found !== undefined) return found;
     const isForgetful = this.isForgetful(record);
     const mark = { replicaId, index: logIndex(0), term: term(0), activeAt: 0, isForgetful, openedIn: undefined };
-    this.#pages.set(number, (this.#pages.get(number) ?? new Map<ReplicaSetId, Mark>()).set(replicaSetId, mark));
+    this.#pages.getOrInsertComputed(number, () => new Map<ReplicaSetId, Mark>()).set(replicaSetId, mark);
     return mark;
   }
 }

@@ -157,11 +157,7 @@ export class BrokerMetrics implements Metrics {
   }
 
   #metric(name: MetricName): Metric {
-    const known = this.#metrics.get(name);
-    if (known !== undefined) return known;
-    const metric: Metric = { series: new Map(), readers: [], omitted: new Set() };
-    this.#metrics.set(name, metric);
-    return metric;
+    return this.#metrics.getOrInsertComputed(name, () => ({ series: new Map(), readers: [], omitted: new Set() }));
   }
 
   /** Returns the series with these labels. Above the limit, the returned series is never exported. */

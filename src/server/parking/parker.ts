@@ -1,4 +1,3 @@
-import { groupBy } from "../../base/algorithms/group-by.ts";
 import { countdown, ownCall } from "../../base/call-context.ts";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.ts";
 import type { Counter, Timer } from "../../base/ports.ts";
@@ -171,7 +170,7 @@ export class Parker {
       ),
     );
     const refusals = await Promise.all(
-      [...groupBy(asked, ({ nodeId }) => nodeId)].map(([nodeId, own]) =>
+      [...Map.groupBy(asked, ({ nodeId }) => nodeId)].map(([nodeId, own]) =>
         this.#refusedAt(
           nodeId,
           own.map(({ proposal }) => proposal),

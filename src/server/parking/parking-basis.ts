@@ -37,7 +37,5 @@ function mayPark({ name, settings, growths, isReadOnly }: TopicInfo): boolean {
 }
 
 function checksumOf(group: QueueGroupInfo): number {
-  const checksum = checksums.get(group) ?? crc32(sortedJson(group));
-  checksums.set(group, checksum);
-  return checksum;
+  return checksums.getOrInsertComputed(group, () => crc32(sortedJson(group)));
 }

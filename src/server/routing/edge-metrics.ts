@@ -18,11 +18,9 @@ export class EdgeMetrics {
 
   /** Counts a refused part of a request, such as a batch. `countRefusedCalls` counts whole calls. */
   refused({ reason }: QuireError): void {
-    let refusals = this.#refusals.get(reason);
-    if (refusals === undefined) {
-      refusals = this.#metrics.counter("quire_requests_refused_total", { reason });
-      this.#refusals.set(reason, refusals);
-    }
+    const refusals = this.#refusals.getOrInsertComputed(reason, () =>
+      this.#metrics.counter("quire_requests_refused_total", { reason }),
+    );
     refusals.add();
   }
 }

@@ -1,6 +1,5 @@
 /** Finds who causes the load of the cluster, through any broker. */
 
-import { groupBy } from "../../base/algorithms/group-by.ts";
 import { sumOf } from "../../base/algorithms/sum-of.ts";
 import type { CallContext } from "../../base/call-context.ts";
 import type { NodeId } from "../../base/ids.ts";
@@ -49,14 +48,14 @@ async function reportOf(
 
 /** Adds up the sources with the same name. A connection with several users is shown with the busiest one. */
 function merge(sources: readonly LoadSource[]): LoadSource[] {
-  const byName = groupBy([...sources].sort(busiestFirst), ({ kind, name }) => `${kind} ${name}`);
+  const byName = Map.groupBy([...sources].sort(busiestFirst), ({ kind, name }) => `${kind} ${name}`);
   const sums = Array.from(byName.values(), (parts) => ({
     ...(parts[0] as LoadSource),
     busy: sumOf(parts, ({ busy }) => busy),
     operations: sumOf(parts, ({ operations }) => operations),
     waiting: sumOf(parts, ({ waiting }) => waiting),
   }));
-  return [...groupBy(sums.sort(busiestFirst), ({ kind }) => kind).values()]
+  return [...Map.groupBy(sums.sort(busiestFirst), ({ kind }) => kind).values()]
     .flatMap((ofKind) => ofKind.slice(0, SOURCES_MAX))
     .sort(busiestFirst);
 }

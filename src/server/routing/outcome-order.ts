@@ -56,11 +56,7 @@ export class OutcomeOrder<Outcome> {
 
   begin(correlationId: number, topic: string, partition: number): PendingBatch<Outcome> {
     const key = keyOf(topic, partition);
-    let queue = this.#queues.get(key);
-    if (queue === undefined) {
-      queue = [];
-      this.#queues.set(key, queue);
-    }
+    const queue = this.#queues.getOrInsert(key, []);
     const pending = new PendingBatch(this, queue, correlationId, topic, partition);
     queue.push(pending);
     this.#underWay += 1;

@@ -1,4 +1,3 @@
-import { CallSignal } from "../../base/call-signal.ts";
 import { QuireError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { NoAnswerError } from "../../base/no-answer-error.ts";
@@ -45,9 +44,9 @@ export class RemoteCalls {
    */
   run<Answer>(callee: Callee, signal: AbortSignal, ask: (signal: AbortSignal) => Promise<Answer>): Promise<Answer> {
     return new Promise((resolve, reject) => {
-      const ended = new CallSignal();
+      const ended = new AbortController();
       if (signal.aborted) ended.abort(signal.reason);
-      const answer = ask(ended);
+      const answer = ask(ended.signal);
       const stopListening = onAbort(signal, () => ended.abort(signal.reason));
       const giveUp = (error: NoAnswerError): void => {
         reject(error);

@@ -1,4 +1,3 @@
-import { groupBy } from "../../base/algorithms/group-by.ts";
 import type { CallContext } from "../../base/call-context.ts";
 import { QuireError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
@@ -51,7 +50,7 @@ export async function shownOffsets<Query extends ShownOffsetQuery, Answer>(
     return id === undefined ? undefined : view.standIn?.(id)?.nodeId;
   };
   const outcomes = new Map<Query, Answer | ShownOffset | QuireError>();
-  const asked = [...groupBy(queries, standInOf)].map(async ([nodeId, all]) => {
+  const asked = [...Map.groupBy(queries, standInOf)].map(async ([nodeId, all]) => {
     while (nodeId !== undefined && all.length > 0) {
       const some = all.splice(0, limits.offsetsPerRequest);
       const answers = await parkedOffsets.at(nodeId, some, call).catch(() => []);

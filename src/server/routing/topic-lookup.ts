@@ -82,11 +82,9 @@ export class TopicLookup {
   }
 
   async #lookUpOnce(topics: readonly string[], context: CallContext): Promise<Lookup> {
-    const lookups = this.#lookups.get(context) ?? new Map<string, Promise<Lookup>>();
-    this.#lookups.set(context, lookups);
+    const lookups = this.#lookups.getOrInsertComputed(context, () => new Map<string, Promise<Lookup>>());
     const key = topics.join(" ");
-    const lookup = lookups.get(key) ?? this.#lookUp(topics, context);
-    lookups.set(key, lookup);
+    const lookup = lookups.getOrInsertComputed(key, () => this.#lookUp(topics, context));
     const outcome = await lookup;
     // The forwarder repeats a request after NOT_READY. With a kept failure, every attempt would fail, even after the
     // controller is back.

@@ -35,8 +35,7 @@ function splitOf(rules: readonly AccessRule[]): Split | null {
  * same object while the list is, so that its index can be kept.
  */
 export function rulesAt(rules: readonly AccessRule[], origin: Origin): (readonly AccessRule[])[] {
-  if (!splits.has(rules)) splits.set(rules, splitOf(rules));
-  const split = splits.get(rules);
+  const split = splits.getOrInsertComputed(rules, splitOf);
   if (split == null) return [rules];
   const { plain, conditional, selections } = split;
   const hosts = hostsOf(origin);

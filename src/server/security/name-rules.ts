@@ -53,9 +53,7 @@ class Level {
 
   #literal(text: string): Level {
     this.literals ??= new Map();
-    const next = this.literals.get(text) ?? new Level();
-    this.literals.set(text, next);
-    return next;
+    return this.literals.getOrInsertComputed(text, () => new Level());
   }
 
   #variable({ of, prefix, suffix }: Omit<Variable, "next">): Level {

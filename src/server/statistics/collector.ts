@@ -122,13 +122,12 @@ export class Collector {
    * delays only one collection. Statistics matter most while a broker hangs.
    */
   async #ask(nodeId: NodeId): Promise<void> {
-    const asked = this.#asked.get(nodeId) ?? {
+    const asked = this.#asked.getOrInsertComputed(nodeId, () => ({
       report: undefined,
       running: undefined,
       hasFailed: false,
       silentSinceMs: undefined,
-    };
-    this.#asked.set(nodeId, asked);
+    }));
     const ended = (report: BrokerReport | undefined, error?: unknown): void => {
       asked.report = report;
       asked.running = undefined;

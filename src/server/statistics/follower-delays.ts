@@ -23,12 +23,7 @@ export class FollowerDelays {
 
   /** Returns the object that records the delays of a broker in seconds. */
   recent(nodeId: number): RecentDurations {
-    let recent = this.#recent.get(nodeId);
-    if (recent === undefined) {
-      recent = new RecentDurations();
-      this.#recent.set(nodeId, recent);
-    }
-    return recent;
+    return this.#recent.getOrInsertComputed(nodeId, () => new RecentDurations());
   }
 
   /** Takes a sample if the last one is old enough. */

@@ -99,28 +99,19 @@ class Measurement {
   readonly behind: Behind[] = [];
 
   rowOf(topic: string, group: string): Row {
-    let rows = this.rows.get(topic);
-    if (rows === undefined) {
-      rows = new Map();
-      this.rows.set(topic, rows);
-    }
-    let row = rows.get(group);
-    if (row === undefined) {
-      row = {
-        group,
-        topic,
-        lagRecords: 0,
-        lagMs: 0,
-        recordsPerSecond: 0,
-        stalledPartition: undefined,
-        stalledOffset: 0,
-        stalledSinceMs: 0,
-        isAgeKnown: true,
-        isRead: false,
-      };
-      rows.set(group, row);
-    }
-    return row;
+    const rows = this.rows.getOrInsertComputed(topic, () => new Map());
+    return rows.getOrInsertComputed(group, () => ({
+      group,
+      topic,
+      lagRecords: 0,
+      lagMs: 0,
+      recordsPerSecond: 0,
+      stalledPartition: undefined,
+      stalledOffset: 0,
+      stalledSinceMs: 0,
+      isAgeKnown: true,
+      isRead: false,
+    }));
   }
 }
 
@@ -236,12 +227,7 @@ export class GroupLags {
   }
 
   #recordsOf(writer: GroupOffsetWriter): NextRecords {
-    let records = this.#records.get(writer);
-    if (records === undefined) {
-      records = new NextRecords();
-      this.#records.set(writer, records);
-    }
-    return records;
+    return this.#records.getOrInsertComputed(writer, () => new NextRecords());
   }
 }
 

@@ -32,12 +32,7 @@ const inAllTopics = new WeakMap<GroupState, GroupProgress>();
 /** Returns the progress of a group. @param topic limits the result to one topic */
 export function progressOf(group: GroupState, snapshot: Pick<Snapshot, "topics">, topic?: string): GroupProgress {
   if (topic !== undefined) return combine(group, snapshot, topic);
-  let progress = inAllTopics.get(group);
-  if (progress === undefined) {
-    progress = combine(group, snapshot);
-    inAllTopics.set(group, progress);
-  }
-  return progress;
+  return inAllTopics.getOrInsertComputed(group, () => combine(group, snapshot));
 }
 
 /** Returns the id of the member that owns a partition. */

@@ -19,8 +19,7 @@ export function hasShortLog(
 ): boolean {
   const state = snapshot?.topics.get(topic);
   if (snapshot === undefined || state?.tier === undefined) return false;
-  const sizes = means.get(state) ?? meanSizes(snapshot, state);
-  means.set(state, sizes);
+  const sizes = means.getOrInsertComputed(state, () => meanSizes(snapshot, state));
   const [led = 0, own = 0] = [sizes.get(leader), sizes.get(preferred)];
   return led - own >= Math.max(LACKING_BYTES_MIN, led / 2);
 }

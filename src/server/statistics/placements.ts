@@ -69,11 +69,8 @@ export class Placements {
     const all = new Map<string, Placement>();
     // Thousands of topics have the same few sets of brokers, and a set takes 200 bytes.
     const known = new Map<string, ReadonlySet<NodeId>>();
-    const shared = (nodeIds: ReadonlySet<NodeId>): ReadonlySet<NodeId> => {
-      const key = [...nodeIds].join();
-      if (!known.has(key)) known.set(key, nodeIds);
-      return known.get(key) ?? nodeIds;
-    };
+    const shared = (nodeIds: ReadonlySet<NodeId>): ReadonlySet<NodeId> =>
+      known.getOrInsert([...nodeIds].join(), nodeIds);
     const hasMachines = this.#view.brokers().some(({ machine }) => machine !== undefined);
     for (const topic of allTopics(this.#view)) {
       const placement: MutablePlacement = {

@@ -118,11 +118,12 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
   }
 
   #entryOf(queue: Queue): Entry {
-    const known = this.#entries.get(queue);
-    if (known !== undefined) return known;
-    const entry = { counters: new QueueCounters(this.#measuredMs), jobs: undefined, validMs: 0, resting: undefined };
-    this.#entries.set(queue, entry);
-    return entry;
+    return this.#entries.getOrInsertComputed(queue, () => ({
+      counters: new QueueCounters(this.#measuredMs),
+      jobs: undefined,
+      validMs: 0,
+      resting: undefined,
+    }));
   }
 
   *#forgetExcept(queues: readonly Queue[]): Sliced<void> {

@@ -108,7 +108,7 @@ export function* combine(
   const progress = new Map<string, GroupReport[]>();
   for (const { report } of states) {
     for (const group of report?.groups ?? []) {
-      addTo(progress, group.group, group);
+      progress.getOrInsert(group.group, []).push(group);
       yield;
     }
   }
@@ -163,10 +163,4 @@ function withKafkaGroups(
     (report): GroupState => ({ info: kafkaGroupFacts(report, placements), reports: report.topics }),
   );
   return [...own, ...others].sort((a, b) => (groupKeyOf(a.info) < groupKeyOf(b.info) ? -1 : 1));
-}
-
-function addTo<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [item]);
-  else list.push(item);
 }

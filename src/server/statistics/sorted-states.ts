@@ -48,9 +48,7 @@ function* sortByName<Item>(items: readonly Item[], nameOf: (item: Item) => strin
 }
 
 function once<Value>(known: Map<string, Value>, key: string, compute: () => Value): Value {
-  const value = known.get(key) ?? compute();
-  known.set(key, value);
-  return value;
+  return known.getOrInsertComputed(key, compute);
 }
 
 type Names = Pick<DisplayNames, "ofTopic" | "ofQueue">;

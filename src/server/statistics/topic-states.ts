@@ -53,7 +53,7 @@ export class TopicStates {
     const states = brokers.map(
       (broker, list): BrokerState => ({ ...broker, traffic: broker.report && sum(this.#busy[list] ?? []) }),
     );
-    const isKnown = hasAll(reported, this.#leaders);
+    const isKnown = reported.isSupersetOf(this.#leaders);
     return {
       brokers: states,
       topics,
@@ -75,7 +75,7 @@ function topicState(placement: Placement, reports: readonly TopicReport[], repor
     incomplete += report.incomplete;
   }
   // While a leadership moves, neither the former nor the new leader may have reported the partition.
-  const isTrafficKnown = led + leaderless >= topic.partitions && hasAll(reported, leaders);
+  const isTrafficKnown = led + leaderless >= topic.partitions && reported.isSupersetOf(leaders);
   const traffic = reports.some(hasTraffic) ? sum(reports) : NO_TRAFFIC;
   // The fields are listed one by one, because a literal that begins with a spread costs a hidden class for each topic.
   return {
@@ -93,16 +93,11 @@ function topicState(placement: Placement, reports: readonly TopicReport[], repor
     ledBytes: isTrafficKnown && leaderless === 0 ? ledBytes : undefined,
     tier: topic.settings.tiered === undefined ? undefined : sumTiers(reports),
     reportedBytes: logBytes,
-    isSizeKnown: hasAll(reported, holders),
+    isSizeKnown: reported.isSupersetOf(holders),
     underReplicated: Math.min(topic.partitions, degraded + incomplete),
     incomplete,
     isReported: isTrafficKnown && leaderless === 0,
   };
-}
-
-function hasAll(all: ReadonlySet<NodeId>, some: ReadonlySet<NodeId>): boolean {
-  for (const nodeId of some) if (!all.has(nodeId)) return false;
-  return true;
 }
 
 function sum(parts: Iterable<Traffic>): Traffic {

@@ -255,9 +255,7 @@ const bytesIn = (folder: Folder): number =>
 function memoized(make: (entry: Entry, copy: (entry: Entry) => Entry) => Entry): (entry: Entry) => Entry {
   const made = new Map<Entry, Entry>();
   const copy = (entry: Entry): Entry => {
-    const known = made.get(entry) ?? make(entry, copy);
-    made.set(entry, known);
-    return known;
+    return made.getOrInsertComputed(entry, () => make(entry, copy));
   };
   return copy;
 }

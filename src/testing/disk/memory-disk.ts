@@ -32,9 +32,8 @@ export class MemoryDisk {
       openings: (folder) => files.run(() => this.#databases.get(folder)?.openings ?? 0),
       open: (folder) =>
         files.run(() => {
-          const database = this.#databases.get(folder) ?? { values: new Map(), openings: 0 };
+          const database = this.#databases.getOrInsertComputed(folder, () => ({ values: new Map(), openings: 0 }));
           database.openings += 1;
-          this.#databases.set(folder, database);
           return databaseOf(database.values, files);
         }),
       remove: (folder) => files.run(() => void this.#databases.delete(folder)),

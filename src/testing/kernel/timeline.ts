@@ -37,12 +37,7 @@ export abstract class Timeline {
    * those for others.
    */
   random(purpose: string): RandomStream {
-    let random = this.#randomStreams.get(purpose);
-    if (random === undefined) {
-      random = new RandomStream(this.seed, purpose);
-      this.#randomStreams.set(purpose, random);
-    }
-    return random;
+    return this.#randomStreams.getOrInsertComputed(purpose, () => new RandomStream(this.seed, purpose));
   }
 
   /**

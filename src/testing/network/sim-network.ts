@@ -96,17 +96,8 @@ export class SimNetwork implements ChannelNetwork, ServerNetwork {
   }
 
   link(from: string, to: string): Link {
-    let ofHost = this.#links.get(from);
-    if (ofHost === undefined) {
-      ofHost = new Map();
-      this.#links.set(from, ofHost);
-    }
-    let link = ofHost.get(to);
-    if (link === undefined) {
-      link = new Link(from, to, this.#context);
-      ofHost.set(to, link);
-    }
-    return link;
+    const ofHost = this.#links.getOrInsertComputed(from, () => new Map());
+    return ofHost.getOrInsertComputed(to, () => new Link(from, to, this.#context));
   }
 
   *links(): Iterable<Link> {
@@ -248,12 +239,7 @@ export class SimNetwork implements ChannelNetwork, ServerNetwork {
   }
 
   #host(name: string): Host {
-    let host = this.#hosts.get(name);
-    if (host === undefined) {
-      host = { name, isOn: false, nextPort: FIRST_FREE_PORT, gone: [] };
-      this.#hosts.set(name, host);
-    }
-    return host;
+    return this.#hosts.getOrInsertComputed(name, () => ({ name, isOn: false, nextPort: FIRST_FREE_PORT, gone: [] }));
   }
 }
 

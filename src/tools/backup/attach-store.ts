@@ -59,9 +59,9 @@ function choose(stored: StoreContents["topics"], { topics, renames }: AttachChoi
   const matching = stored
     .filter(({ name, topicId }) => patterns.matches(name) || topics.includes(topicId))
     .sort((a, b) => b.createdMs - a.createdMs);
-  const unknown = [...renames.keys()].find(
-    (from) => !matching.some(({ name, topicId }) => from === name || from === topicId),
-  );
+  const unknown = renames
+    .keys()
+    .find((from) => !matching.some(({ name, topicId }) => from === name || from === topicId));
   if (unknown !== undefined)
     throw new QuireError(
       "INVALID_FIELD",

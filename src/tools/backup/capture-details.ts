@@ -40,8 +40,11 @@ export class DetailsCapture {
     const [{ partitions }, queues] = await Promise.all([run.calls.capture(wanted), run.calls.queues()]);
     await forEachLimited(wanted.entries(), PARTITIONS_AT_ONCE, async ([at, place]) => {
       const chain = chainName(place.topicId, place.partition);
-      const saved = this.#saved.get(chain) ?? { cursor: Buffer.alloc(0), files: [] as DetailsFile[], earlier: 0 };
-      this.#saved.set(chain, saved);
+      const saved = this.#saved.getOrInsertComputed(chain, () => ({
+        cursor: Buffer.alloc(0),
+        files: [] as DetailsFile[],
+        earlier: 0,
+      }));
       saved.earlier = saved.files.length;
       const groups = queues.filter(({ topic }) => topic === place.topic).map(({ group }) => group);
       const request = { groups, cursor: saved.cursor, endOffset: partitions[at]?.endOffset ?? 0 };

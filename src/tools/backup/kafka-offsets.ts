@@ -35,8 +35,7 @@ export async function captureKafkaOffsets(
     try {
       for (const { topic, partition, ...committed } of await calls.kafkaOffsets(group, (name) => ids.has(name))) {
         const chain = chainName(ids.get(topic) as string, partition);
-        if (offsets.get(chain)?.push({ group, ...committed }) === undefined)
-          offsets.set(chain, [{ group, ...committed }]);
+        offsets.getOrInsert(chain, []).push({ group, ...committed });
       }
     } catch (thrown) {
       // The id that one consumer has chosen must not stop all backups.
@@ -67,7 +66,7 @@ export async function restoreKafkaOffsets(
     for (const [partition, { kafkaGroups = [] }] of source.partitions.entries()) {
       for (const { group, offset, metadata } of kafkaGroups) {
         const position = { topic, partition, metadata, offset: Math.max(offset, now[partition]?.startOffset ?? 0) };
-        if (byGroup.get(group)?.push(position) === undefined) byGroup.set(group, [position]);
+        byGroup.getOrInsert(group, []).push(position);
       }
     }
   }

@@ -129,7 +129,7 @@ export class OverlayFiles implements Files {
 
   #set(path: string, entry: ChangedFile | "folder" | "removed"): void {
     const folder = resolve(dirname(path));
-    this.#changes.set(folder, (this.#changes.get(folder) ?? new Map()).set(basename(path), entry));
+    this.#changes.getOrInsertComputed(folder, () => new Map()).set(basename(path), entry);
   }
 
   async #existing(path: string): Promise<ChangedFile> {

@@ -72,9 +72,7 @@ export class Mirror {
 
   /** Whether chosen topics still lack their copies, partitions or groups. The lag does not cover these. */
   get isPreparing(): boolean {
-    return (
-      this.#hasNewTopics || this.#postponed.size > 0 || [...this.topics.values()].some((each) => each.lacksPartitions)
-    );
+    return this.#hasNewTopics || this.#postponed.size > 0 || this.topics.values().some((each) => each.lacksPartitions);
   }
 
   get groupCount(): number {

@@ -51,8 +51,9 @@ export class RecordDecoder {
     for (const { keyBytes, valueBytes } of records) {
       for (const id of [schemaIdOf(keyBytes), schemaIdOf(valueBytes)]) {
         if (id === undefined || this.#isValid(this.#known.get(id)) || this.#isValid(this.#pause)) continue;
-        const loading = this.#loading.get(id) ?? this.#load(id).finally(() => this.#loading.delete(id));
-        this.#loading.set(id, loading);
+        const loading = this.#loading.getOrInsertComputed(id, () =>
+          this.#load(id).finally(() => this.#loading.delete(id)),
+        );
         await loading;
       }
     }

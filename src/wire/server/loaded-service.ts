@@ -16,8 +16,10 @@ const loaded = new Map<string, ServiceDefinition>();
 
 /** Loads a service when it is first called, because loading all of them takes a fifth of a broker's start. */
 function loadedCodecs(service: string, method: string): MethodCodecs {
-  const definition = loaded.get(service) ?? (fromJSON(namespaceOf(service), DECODING)[service] as ServiceDefinition);
-  loaded.set(service, definition);
+  const definition = loaded.getOrInsertComputed(
+    service,
+    () => fromJSON(namespaceOf(service), DECODING)[service] as ServiceDefinition,
+  );
   return definition[method] as MethodDefinition<object, object>;
 }
 

@@ -6,7 +6,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { type TestContext, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { fastClientFlags } from "../../../src/base/heap/buffer-flags.ts";
 import { V8_THREADS_MAX } from "../../../src/base/heap/heap-plan.ts";
 import { measureMachine } from "../../../src/node/machine-size.ts";
@@ -57,13 +56,13 @@ test("with the options that quire config prints, a broker has its planned heap i
 });
 
 test("a broker's sizes do not replace the heap limit of a thread, and its small buffers keep 8 KiB alive", () => {
-  const program = fileURLToPath(new URL("fit-heap-program.ts", import.meta.url));
+  const program = join(import.meta.dirname, "fit-heap-program.ts");
   const flags = ["--max-semi-space-size=32", "--max-old-space-size=900"];
   assert.equal(execFileSync(process.execPath, [...flags, program], { encoding: "utf8" }), "[106,8]\n");
 });
 
 test("V8 enlarges the space for new objects only when the broker has seen frequent collections", () => {
-  const program = fileURLToPath(new URL("young-growth-program.ts", import.meta.url));
+  const program = join(import.meta.dirname, "young-growth-program.ts");
   const flags = ["--expose-gc", "--max-semi-space-size=32"];
   const output = execFileSync(process.execPath, [...flags, program], { encoding: "utf8" });
   const [atStart, afterRare, afterFrequent] = JSON.parse(output);
@@ -73,7 +72,7 @@ test("V8 enlarges the space for new objects only when the broker has seen freque
 // Later versions of V8 have no such flag. CI also runs this file on Node 20 and 24.
 if (Number.parseInt(process.versions.v8, 10) <= 13) {
   test("a broker frees dead buffers before they make V8 collect the whole heap", () => {
-    const program = fileURLToPath(new URL("dead-buffers-program.ts", import.meta.url));
+    const program = join(import.meta.dirname, "dead-buffers-program.ts");
     const flags = ["--no-concurrent-array-buffer-sweeping"];
     const mostMib = Number(execFileSync(process.execPath, [...flags, program], { encoding: "utf8" }));
     assert.ok(mostMib < 48, `${mostMib} MiB`);

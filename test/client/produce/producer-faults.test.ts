@@ -26,7 +26,7 @@ test("records of a key keep their order and none is lost while leaders change an
   for (let at = 0; at < 4_000; at++) {
     const key = `key ${at % 10}`;
     const value = `${key} value ${at}`;
-    sent.set(key, [...(sent.get(key) ?? []), value]);
+    sent.getOrInsert(key, []).push(value);
     sends.push(
       topic.send(value, { key }).then(() => {
         acknowledged += 1;

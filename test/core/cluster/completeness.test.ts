@@ -70,7 +70,7 @@ test("a replica that lacks a committed record is incomplete until it has the rec
 
 test("a survey wakes no quiescent replica set, and finds a replica that has failed since", async () => {
   const { cluster, follower } = await clusterOfThree();
-  const isAsleep = (): boolean => [...cluster.managers.values()].every((manager) => manager.awake === 0);
+  const isAsleep = (): boolean => cluster.managers.values().every((manager) => manager.awake === 0);
   await cluster.until("nobody ticks", isAsleep);
   assert.deepEqual(summaryOf(await survey(cluster)), []);
   assert.ok(isAsleep());

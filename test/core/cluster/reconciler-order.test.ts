@@ -16,8 +16,7 @@ async function withTopic(partitions: number) {
 
 test("the replica of a new topic starts while the data of 300 deleted ones still waits for its removal", async () => {
   const { clock, one } = await withTopic(300);
-  let release = (): void => {};
-  const disk = new Promise<void>((resolve) => (release = resolve));
+  const { promise: disk, resolve: release } = Promise.withResolvers<void>();
   let removing = 0;
   one.host.beforeRemoval = () => {
     removing += 1;

@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { pathToFileURL } from "node:url";
 import { mutate } from "../../support/mutate.ts";
 import { MUTATIONS, type Mutation } from "./mutations.ts";
 
@@ -27,7 +27,7 @@ const LIKELY_SEEDS: Readonly<Record<string, number>> = {
   "a report that its leader still leads puts a follower to sleep that was awake": 63,
 };
 
-const root = fileURLToPath(new URL("../../..", import.meta.url));
+const root = join(import.meta.dirname, "../../..");
 const folder = mkdtempSync(join(tmpdir(), "quire-mutations-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 

@@ -53,10 +53,7 @@ test("the file of a crashed writer is deleted once it is too old to be in use", 
 
 test("reads from a file system that hangs take one thread, fail in time, and work again afterwards", async (t) => {
   const { clock, store } = setUp(t);
-  let resume = (_: Buffer) => {};
-  const hanging = new Promise<Buffer>((resolve) => {
-    resume = resolve;
-  });
+  const { promise: hanging, resolve: resume } = Promise.withResolvers<Buffer>();
   const { mock } = t.mock.method(fs.promises, "readFile", () => hanging);
   const reads = [1, 2, 3].map(() =>
     assert.rejects(store.get("topics/a"), { reason: "STORE_UNAVAILABLE", message: /no answer within 10 s/ }),

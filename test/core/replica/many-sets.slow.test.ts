@@ -33,7 +33,7 @@ class Fixture {
   }
 
   untilAsleep(): Promise<void> {
-    return this.cluster.until("all sleep", () => [...this.cluster.managers.values()].every(({ awake }) => awake === 0));
+    return this.cluster.until("all sleep", () => this.cluster.managers.values().every(({ awake }) => awake === 0));
   }
 
   /** The number of replica sets that have sent a message of this kind. */

@@ -53,8 +53,7 @@ export class ReplicaCluster {
 
   async start(id: number): Promise<LocalReplica> {
     const self = nodeId(id);
-    const store = this.stores.get(self) ?? new MemoryStore();
-    this.stores.set(self, store);
+    const store = this.stores.getOrInsertComputed(self, () => new MemoryStore());
     let seed = id;
     const below = (bound: number): number => {
       seed = (seed * 48_271) % 2_147_483_647;

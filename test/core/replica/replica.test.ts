@@ -60,7 +60,7 @@ test("an idle replica set needs no ticks on any broker, and a proposal wakes it"
   const leader = await cluster.leader();
   await proposeTo(leader, batchOf("a"));
   await cluster.until("no replica needs ticks", () =>
-    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+    cluster.managers.values().every((manager) => manager.awake === 0),
   );
   assert.equal(cluster.clock.timers, 0);
   await proposeTo(leader, batchOf("b"));
@@ -73,7 +73,7 @@ test("sleeping followers replace a leader whose broker is down", async () => {
   const cluster = await clusterOf(3, { w: 2, r: 2 });
   const leader = await cluster.leader();
   await cluster.until("no replica needs ticks", () =>
-    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+    cluster.managers.values().every((manager) => manager.awake === 0),
   );
   cluster.kill(leader.replicaId);
   const next = await cluster.leader();
@@ -86,7 +86,7 @@ test("a leader that is elected while a broker is down lets the replica set sleep
   cluster.kill(away);
   await proposeTo(await cluster.leader(), batchOf("a"));
   await cluster.until("no replica needs ticks", () =>
-    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+    cluster.managers.values().every((manager) => manager.awake === 0),
   );
   const back = await cluster.start(away);
   await cluster.until("the returned replica has the record", () => back.highWatermark === 1);
@@ -114,7 +114,7 @@ test("a replica set sleeps although a follower's reply arrives after its link ha
     .get(nodeId(leader.replicaId))
     ?.receive(nodeId(away), { replicaSetId: SET, from: away, to: leader.replicaId, message });
   await cluster.until("no replica needs ticks", () =>
-    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+    cluster.managers.values().every((manager) => manager.awake === 0),
   );
 });
 
@@ -123,7 +123,7 @@ test("a replica set sleeps while a broker that has never connected is missing, a
   for (const id of [1, 2]) await cluster.start(id);
   await proposeTo(await cluster.leader(), batchOf("a"));
   await cluster.until("no replica needs ticks", () =>
-    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+    cluster.managers.values().every((manager) => manager.awake === 0),
   );
   const late = await cluster.start(3);
   await cluster.until("the late replica has the record", () => late.highWatermark === 1);
@@ -139,7 +139,7 @@ test("reads fail if W but not R voters are up, and the replica set then sleeps",
   await cluster.until("the reads have failed", () => reasons.length === 3, 30_000);
   assert.deepEqual(new Set(reasons), new Set(["QUORUM_UNAVAILABLE"]));
   await cluster.until("no replica needs ticks", () =>
-    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+    cluster.managers.values().every((manager) => manager.awake === 0),
   );
   await cluster.start(away);
   let isConfirmed = false;
@@ -154,7 +154,7 @@ test("sleeping followers replace a leader that no longer claims its leadership, 
   const cluster = await clusterOf(3, { w: 2, r: 2 });
   const leader = await cluster.leader();
   await cluster.until("no replica needs ticks", () =>
-    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+    cluster.managers.values().every((manager) => manager.awake === 0),
   );
   leader.fail(new Error("the disk broke"));
   const from = nodeId(leader.replicaId);
@@ -243,7 +243,7 @@ test("a replica set sleeps after a learner was added on a broker that is down, a
   await proposeTo(leader, batchOf("a"));
   await leader.reconfigure({ ...leader.configuration, learners: [{ replicaId: replicaId(4), nodeId: nodeId(4) }] });
   await cluster.until("no replica needs ticks", () =>
-    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+    cluster.managers.values().every((manager) => manager.awake === 0),
   );
   const late = await cluster.start(4);
   await cluster.until("the learner has the record", () => late.highWatermark === 1);

@@ -15,10 +15,7 @@ import { MemoryLog } from "../storage/memory-log.ts";
 
 test("a leader serves only after it has applied an entry of its own term, because before that its high watermark may be too low", async () => {
   const clock = new FakeClock();
-  let letRead: () => void = () => {};
-  const mayRead = new Promise<void>((resolve) => {
-    letRead = resolve;
-  });
+  const { promise: mayRead, resolve: letRead } = Promise.withResolvers<void>();
   const self = nodeId(1);
   const reported: boolean[] = [];
   const manager: LocalReplicaManager = new LocalReplicaManager({

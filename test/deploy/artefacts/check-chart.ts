@@ -163,11 +163,8 @@ test("a producer has noticed none of this", () => checkLedger());
 
 test("while a broker is down, evictions and upgrades are refused; an upgrade that is forced gets through to that broker and repairs it", async (context) => {
   await eventually("the budget allows one eviction", async () => (await evict("quire-2")) === 201);
-  let repair = (): void => undefined;
-  const repaired = new Promise<void>((done) => {
-    repair = done;
-  });
-  context.after(repair);
+  const { promise: repaired, resolve: repair } = Promise.withResolvers<void>();
+  context.after(() => repair());
   hooks.beforeStart = async ({ name }) => (name === "quire-1" ? repaired : undefined);
   const healthy = nodes.pod("quire-1");
   await kubectl("delete", "pod", "quire-1");

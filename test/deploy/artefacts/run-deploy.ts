@@ -4,7 +4,6 @@ import { once } from "node:events";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
 import { buildImage, type Image, imitateImage } from "./image.ts";
@@ -92,7 +91,7 @@ async function check(part: Part): Promise<boolean> {
     : part === "package"
       ? { deb: await makeDeb() }
       : { image: await makeImage() };
-  const file = fileURLToPath(new URL(`check-${part}.ts`, import.meta.url));
+  const file = join(import.meta.dirname, `check-${part}.ts`);
   const [program = "", ...rest] = [
     ...(needsNamespaces(part) ? NAMESPACES : []),
     process.execPath,

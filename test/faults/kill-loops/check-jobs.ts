@@ -81,8 +81,7 @@ export function checkJobs(run: GroupRun): JobsResult {
 function callsByJob(actions: readonly WorkerAction[]): Map<string, Call[]> {
   const jobs = new Map<string, Call[]>();
   for (const { kind, ...action } of actions.toSorted((a, b) => a.lease - b.lease)) {
-    const calls = jobs.get(placeOf(action)) ?? [];
-    jobs.set(placeOf(action), calls);
+    const calls = jobs.getOrInsert(placeOf(action), []);
     if (kind === "began") calls.push({ ...action, times: {} });
     const call = calls.at(-1);
     if (call !== undefined) call.times[kind] = action.atMs;

@@ -63,8 +63,7 @@ async function runLedger(quire: Quire, name: string, grow: (topic: Ledger, parti
   allowed = () => Number.POSITIVE_INFINITY;
   const { records } = writers;
   const deadlineMs = nowMs() + TIMEOUT_MS;
-  while ([...readers.received.values()].some(({ length }) => length < records) && nowMs() < deadlineMs)
-    await sleep(100);
+  while (readers.received.values().some(({ length }) => length < records) && nowMs() < deadlineMs) await sleep(100);
   await readers.close();
   const late: LedgerEntry[] = [];
   for await (const { value } of topic.read({ from: "earliest", to: "latest" })) late.push(value);

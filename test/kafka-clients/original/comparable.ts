@@ -51,11 +51,10 @@ export class Comparable {
 
   /** Ids are numbered in the order in which the side meets them. */
   #idOf(kind: string, id: unknown): string {
-    const known = this.#ids.get(`${kind} ${id}`);
-    if (known !== undefined) return known;
-    const label = `${kind} ${[...this.#ids.keys()].filter((key) => key.startsWith(kind)).length + 1}`;
-    this.#ids.set(`${kind} ${id}`, label);
-    return label;
+    return this.#ids.getOrInsertComputed(
+      `${kind} ${id}`,
+      () => `${kind} ${[...this.#ids.keys()].filter((key) => key.startsWith(kind)).length + 1}`,
+    );
   }
 
   of(answer: object, context: Context): Fields {

@@ -4,7 +4,6 @@ import { once } from "node:events";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
 import { readCommandLine } from "../../../scripts/lib/command-line.ts";
 import { attempt, lacks, run } from "../../deploy/artefacts/tools.ts";
 import { manifest } from "../../support/packed-files.ts";
@@ -13,7 +12,7 @@ import { GUIDES } from "./guides.ts";
 import type { Guide } from "./steps.ts";
 
 const NAMESPACES = ["--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
-const PROGRAM = fileURLToPath(new URL("follow-page-program.ts", import.meta.url));
+const PROGRAM = join(import.meta.dirname, "follow-page-program.ts");
 /** Most pages spend much of their time waiting for brokers. */
 const PAGES_AT_ONCE = 2;
 

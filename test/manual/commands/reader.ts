@@ -99,9 +99,7 @@ export class Reader {
   }
 
   #terminal({ on = OWN_MACHINE }: Place): Terminal {
-    const terminal = this.#terminals.get(on) ?? new Terminal(join(this.#folder, on));
-    this.#terminals.set(on, terminal);
-    return terminal;
+    return this.#terminals.getOrInsertComputed(on, () => new Terminal(join(this.#folder, on)));
   }
 
   #job(name: string): Job {

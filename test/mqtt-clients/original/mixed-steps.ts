@@ -171,12 +171,14 @@ function subscribe(drawing: Drawing, client: Client): Step | undefined {
     const rap = former?.rap ?? (isBridge || (isVersion5 && dice.oneIn(3)));
     const rh = !isVersion5 ? 0 : nl && client.hasRetained ? 2 : dice.of(0, 0, 1, 2);
     const qos = drawing.qos();
-    const isAmbiguous = [...known.values()].some(
-      (other) =>
-        other.topic !== topic &&
-        overlap(other.topic, topic) &&
-        (isVersion5 ? other.identifier === identifier : other.qos !== qos || rap || other.rap || other.nl),
-    );
+    const isAmbiguous = known
+      .values()
+      .some(
+        (other) =>
+          other.topic !== topic &&
+          overlap(other.topic, topic) &&
+          (isVersion5 ? other.identifier === identifier : other.qos !== qos || rap || other.rap || other.nl),
+      );
     const isLeftOut =
       isAmbiguous ||
       subscriptions.some((other) => other.topic === topic) ||

@@ -1,5 +1,4 @@
 /** Lets a row state what both brokers do in a named case. */
-import { groupBy } from "../../../src/base/algorithms/group-by.ts";
 import type { Mismatch } from "../../support/finder/mismatch.ts";
 import type { Answer, SeenMessage, SeenPacket, Step } from "./step.ts";
 
@@ -18,7 +17,7 @@ const messageInWords = ({ to, tag, qos, dup, retain }: SeenMessage): string =>
 /** Returns a text such as `2 × puback 0x87, s gets m q1`. */
 export function inWords(answer: unknown): string {
   const { packets = [], messages = [] } = answer as Partial<Answer>;
-  const all = groupBy([...packets.map(packetInWords), ...messages.map(messageInWords)], (words) => words);
+  const all = Map.groupBy([...packets.map(packetInWords), ...messages.map(messageInWords)], (words) => words);
   return Array.from(all, ([words, { length }]) => (length > 1 ? `${length} × ${words}` : words)).join(", ");
 }
 

@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { Program } from "../../support/outside-clients/program.ts";
 import { until } from "../../support/until.ts";
 import { startRocketmq } from "../rocketmq-server.ts";
@@ -39,7 +38,7 @@ export async function startOriginal(folder: string): Promise<AsyncDisposable> {
     },
     javaFlags: ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"],
   });
-  const script = fileURLToPath(new URL("relay-program.ts", import.meta.url));
+  const script = join(import.meta.dirname, "relay-program.ts");
   const command = [...server.enter, process.execPath, script, folder, ...Object.values(PORTS)];
   const relay = new Program("relay", command, join(folder, "relay.log"), {});
   await until(() => {

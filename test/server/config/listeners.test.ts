@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { PROTOCOL_NAME } from "../../../src/base/cluster/listener-addresses.ts";
 import { allListeners, listeners, settingNames } from "../../../src/node/settings.ts";
 
 test("a new row is enough for the settings, their checks, the doctor, and the commands dev, init and cluster status", async () => {
-  const claims = fileURLToPath(new URL("invented-listener/claims-program.ts", import.meta.url));
+  const claims = join(import.meta.dirname, "invented-listener/claims-program.ts");
   const { stdout } = await promisify(execFile)(process.execPath, ["--test-reporter=tap", claims], { env: {} }).catch(
     (failed) => assert.fail(failed.stdout + failed.stderr),
   );

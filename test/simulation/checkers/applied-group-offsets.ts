@@ -187,12 +187,12 @@ export class AppliedGroupOffsets {
   }
 
   #of(name: string): Group {
-    let group = this.#groups.get(name);
-    if (group === undefined) {
-      group = { steps: [], generations: new Map(), resetTo: new Set(), resetGeneration: 0 };
-      this.#groups.set(name, group);
-    }
-    return group;
+    return this.#groups.getOrInsertComputed(name, () => ({
+      steps: [],
+      generations: new Map(),
+      resetTo: new Set(),
+      resetGeneration: 0,
+    }));
   }
 }
 

@@ -163,10 +163,9 @@ export class ClusterChecker {
   }
 
   #checkerOf(id: ReplicaSetId): ReplicaSetChecker {
-    const known = this.checkers.get(id);
-    if (known !== undefined) return known;
-    const checker = new ReplicaSetChecker({ ...this.#options.replicaSet(id), now: this.#options.now });
-    this.checkers.set(id, checker);
-    return checker;
+    return this.checkers.getOrInsertComputed(
+      id,
+      () => new ReplicaSetChecker({ ...this.#options.replicaSet(id), now: this.#options.now }),
+    );
   }
 }

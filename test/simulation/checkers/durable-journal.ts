@@ -87,8 +87,7 @@ export class DurableJournal {
     if (parts === undefined) return false;
     this.#at += length;
     for (const part of parts) {
-      const entries = this.#entries.get(logKeyOf(part)) ?? new Map<number, Term>();
-      this.#entries.set(logKeyOf(part), entries);
+      const entries = this.#entries.getOrInsertComputed(logKeyOf(part), () => new Map<number, Term>());
       for (const { index, term } of part.frames) entries.set(logIndex(index), term);
     }
     return true;

@@ -124,7 +124,7 @@ export class GroupAssignments {
           `generation ${generation}`,
           name,
         );
-      const isOwned = [...after.owners.values()].some((owner) => owner.generation === generation);
+      const isOwned = after.owners.values().some((owner) => owner.generation === generation);
       if (!isOwned && after.members.size > 0)
         return groupProblem(
           "offsets are reset only while a group has no members",
@@ -220,12 +220,12 @@ export class GroupAssignments {
   }
 
   #of(name: string): Named {
-    let named = this.#named.get(name);
-    if (named === undefined) {
-      named = { steps: [], owners: new Map(), newest: new Map(), membersAt: new Map() };
-      this.#named.set(name, named);
-    }
-    return named;
+    return this.#named.getOrInsertComputed(name, () => ({
+      steps: [],
+      owners: new Map(),
+      newest: new Map(),
+      membersAt: new Map(),
+    }));
   }
 }
 

@@ -51,8 +51,7 @@ export class HandledRecords {
   /** A handler is called for a record. Returns the violated rule, if any. */
   started(tenure: Tenure, offset: number, attempt: number): Problem | undefined {
     const { memberId, generation } = tenure;
-    const owner = this.#owners.get(generation) ?? memberId;
-    this.#owners.set(generation, owner);
+    const owner = this.#owners.getOrInsert(generation, memberId);
     if (owner !== memberId)
       return {
         invariant: ONE_OWNER,

@@ -31,9 +31,7 @@ export class PartitionHistory {
 export function byPartition(history: History): Map<string, PartitionHistory> {
   const partitions = new Map<string, PartitionHistory>();
   const of = (name: string): PartitionHistory => {
-    const found = partitions.get(name) ?? new PartitionHistory(name);
-    partitions.set(name, found);
-    return found;
+    return partitions.getOrInsertComputed(name, () => new PartitionHistory(name));
   };
   for (const send of history.sends) of(send.partition).sends.push(send);
   for (const read of history.reads) of(read.partition).reads.push(read);

@@ -77,8 +77,7 @@ interface Position {
 function* pollAnomalies(partition: PartitionHistory): Iterable<Anomaly> {
   const positions = new Map<string, Position>();
   for (const read of partition.reads) {
-    const position = positions.get(read.reader) ?? { next: undefined };
-    positions.set(read.reader, position);
+    const position = positions.getOrInsertComputed(read.reader, () => ({ next: undefined }));
     if (read.kind === "poll") yield* onePoll(partition, read, position);
     else position.next = read.to === "latest" ? undefined : read.to === "earliest" ? 0 : read.to;
   }

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { replicaId, replicaSetId, term } from "../../../src/base/ids.ts";
 import { noOpMetrics } from "../../../src/base/ports.ts";
 import { SegmentedLogs } from "../../../src/core/storage/segmented-logs.ts";
@@ -89,7 +88,7 @@ if (seedArgument !== undefined) {
     const first = await hashOf(17);
     assert.equal(await hashOf(17), first);
     assert.notEqual(await hashOf(18), first);
-    const { stdout, stderr } = spawnSync(process.execPath, [fileURLToPath(import.meta.url), "17"], {
+    const { stdout, stderr } = spawnSync(process.execPath, [import.meta.filename, "17"], {
       encoding: "utf8",
     });
     assert.equal(stdout, first, stderr);

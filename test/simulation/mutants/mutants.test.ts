@@ -2,12 +2,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { parseSync } from "oxc-parser";
 import { mutate } from "../../support/mutate.ts";
 import { ALL_MUTANTS } from "./all-mutants.ts";
 
-const root = fileURLToPath(new URL("../../..", import.meta.url));
+const root = join(import.meta.dirname, "../../..");
 
 test("every mutant replaces code that occurs exactly once in its file, and leaves valid code", () => {
   const unmatched = ALL_MUTANTS.flatMap(({ name, edits }) =>

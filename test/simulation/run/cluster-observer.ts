@@ -155,12 +155,7 @@ export class ClusterObserver {
 
   /** The replicas on the disk of a machine. */
   replicasOnDisk(machine: Machine): Map<ReplicaId, ReplicaRecord> {
-    let replicas = this.#replicasOnDisk.get(machine);
-    if (replicas === undefined) {
-      replicas = new Map();
-      this.#replicasOnDisk.set(machine, replicas);
-    }
-    return replicas;
+    return this.#replicasOnDisk.getOrInsertComputed(machine, () => new Map());
   }
 
   /** A disk has lost or changed some of its data. */

@@ -9,9 +9,7 @@ const RUN = { seed: 7, mode: "within", minutes: 0.5 } as const;
 const outcomes = new Map<number, Promise<Outcome>>();
 /** The outcome of `RUN` with this seed, which the tests share. */
 function outcomeOf(seed: number): Promise<Outcome> {
-  const outcome = outcomes.get(seed) ?? new ClusterSimulation({ ...RUN, seed }).run();
-  outcomes.set(seed, outcome);
-  return outcome;
+  return outcomes.getOrInsertComputed(seed, () => new ClusterSimulation({ ...RUN, seed }).run());
 }
 
 test("the same seed gives the same trace, also in another process", async () => {

@@ -14,9 +14,7 @@ export function replicasBySet(managers: readonly LocalReplicaManager[]): Map<Rep
   const sets = new Map<ReplicaSetId, LocalReplica[]>();
   for (const manager of managers) {
     for (const replica of manager.all()) {
-      const found = sets.get(replica.replicaSetId);
-      if (found === undefined) sets.set(replica.replicaSetId, [replica]);
-      else found.push(replica);
+      sets.getOrInsert(replica.replicaSetId, []).push(replica);
     }
   }
   return sets;
@@ -33,15 +31,17 @@ export function whyClusterUnsettled(managers: readonly LocalReplicaManager[]): s
 
 /** Whether each replica set has a serving leader, and sound voters that have committed entries of its term. */
 export function hasRecovered(managers: readonly LocalReplicaManager[]): boolean {
-  return [...replicasBySet(managers).values()].every((replicas) => {
-    const leader = replicas.find(({ serving }) => serving);
-    const isSound = ({ replicaId, failure, log, commitIndex }: LocalReplica, voter: ReplicaId): boolean =>
-      replicaId === voter &&
-      failure === undefined &&
-      log.doubt === undefined &&
-      log.termAt(commitIndex) === leader?.term;
-    return leader?.configuration.voters.every(({ replicaId }) => replicas.some((each) => isSound(each, replicaId)));
-  });
+  return replicasBySet(managers)
+    .values()
+    .every((replicas) => {
+      const leader = replicas.find(({ serving }) => serving);
+      const isSound = ({ replicaId, failure, log, commitIndex }: LocalReplica, voter: ReplicaId): boolean =>
+        replicaId === voter &&
+        failure === undefined &&
+        log.doubt === undefined &&
+        log.termAt(commitIndex) === leader?.term;
+      return leader?.configuration.voters.every(({ replicaId }) => replicas.some((each) => isSound(each, replicaId)));
+    });
 }
 
 /**
@@ -64,14 +64,16 @@ export const hasQuorum = (configuration: Configuration, counts: (voter: Member) 
  * counts as a voter, unless a fault has damaged its disk.
  */
 export function lacksSoundQuorum(core: readonly SimBroker[], damaged: ReadonlySet<SimBroker>): boolean {
-  return [...replicasBySet(managersOf(core)).values()].some((replicas) => {
-    const isSound = ({ nodeId, replicaId }: Member): boolean => {
-      const broker = core.find((each) => each.nodeId === nodeId && !each.isOff);
-      const replica = replicas.find((each) => each.replicaId === replicaId);
-      return broker !== undefined && (replica === undefined ? !damaged.has(broker) : !isInDoubt(replica));
-    };
-    return !hasQuorum(newestOf(replicas).configuration, isSound);
-  });
+  return replicasBySet(managersOf(core))
+    .values()
+    .some((replicas) => {
+      const isSound = ({ nodeId, replicaId }: Member): boolean => {
+        const broker = core.find((each) => each.nodeId === nodeId && !each.isOff);
+        const replica = replicas.find((each) => each.replicaId === replicaId);
+        return broker !== undefined && (replica === undefined ? !damaged.has(broker) : !isInDoubt(replica));
+      };
+      return !hasQuorum(newestOf(replicas).configuration, isSound);
+    });
 }
 
 /** One line for each replica. */

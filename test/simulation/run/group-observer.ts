@@ -89,12 +89,10 @@ export class GroupObserver {
     const rules = this.#rules.get(group);
     if (rules === undefined) return undefined;
     const partition = this.#of(id);
-    let handled = partition.handled.get(group);
-    if (handled === undefined) {
-      handled = new HandledRecords(rules, partition.offsets, () => partition.trimmedBefore);
-      partition.handled.set(group, handled);
-    }
-    return handled;
+    return partition.handled.getOrInsertComputed(
+      group,
+      () => new HandledRecords(rules, partition.offsets, () => partition.trimmedBefore),
+    );
   }
 
   /** Adds an event to the evidence of later reports. */
@@ -230,12 +228,11 @@ export class GroupObserver {
   }
 
   #of(id: ReplicaSetId): ObservedPartition {
-    let partition = this.#partitions.get(id);
-    if (partition === undefined) {
-      partition = { offsets: new AppliedGroupOffsets(), handled: new Map(), trimmedBefore: 0 };
-      this.#partitions.set(id, partition);
-    }
-    return partition;
+    return this.#partitions.getOrInsertComputed(id, () => ({
+      offsets: new AppliedGroupOffsets(),
+      handled: new Map(),
+      trimmedBefore: 0,
+    }));
   }
 }
 

@@ -70,11 +70,6 @@ export class ProducerObserver {
   }
 
   #appliedBy(id: ReplicaSetId): AppliedProducers {
-    let applied = this.#applied.get(id);
-    if (applied === undefined) {
-      applied = new AppliedProducers();
-      this.#applied.set(id, applied);
-    }
-    return applied;
+    return this.#applied.getOrInsertComputed(id, () => new AppliedProducers());
   }
 }

@@ -129,10 +129,7 @@ test("skipped records take no memory while a handler or a reader is busy", (cont
     const { topic } = client;
     await send(topic, [0]);
     const buffered = context.mock.method(PartitionBuffers.prototype, "push");
-    let finish = (): void => {};
-    const busy = new Promise<void>((resolve) => {
-      finish = resolve;
-    });
+    const { promise: busy, resolve: finish } = Promise.withResolvers<void>();
     const handled: number[] = [];
     await topic.consume(GROUP, ({ value }) => busy.then(() => handled.push(value)), { filter });
     const reader = topic.read({ filter })[Symbol.asyncIterator]();

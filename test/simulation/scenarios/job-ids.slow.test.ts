@@ -41,8 +41,7 @@ async function leaveOpen(scenario: Scenario, send: (tx: Transaction, client: Sce
 /** Returns a function that lets the markers reach their partitions. */
 function holdMarkers({ mock }: TestContext): () => void {
   const { mark } = Participant.prototype;
-  let release = (): void => {};
-  const released = new Promise<void>((resolve) => (release = resolve));
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
   mock.method(Participant.prototype, "mark", function (this: Participant, ...given: Parameters<typeof mark>) {
     return released.then(() => mark.apply(this, given));
   });

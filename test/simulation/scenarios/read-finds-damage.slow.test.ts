@@ -1,7 +1,6 @@
 /** A client's own read is the first to find the damage of a log. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { deferred } from "../../../src/base/waiting.ts";
 import type { Topic } from "../../../src/client/index.ts";
 import { fill, RECORDS, rot } from "./rot.ts";
 import { numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.ts";
@@ -17,7 +16,7 @@ const READS: Record<string, (topic: Topic<number>) => Promise<number[]>> = {
   "a reader from a time": (topic) => offsetsFrom(topic, new Date(1)),
   "a consumer group": async (topic) => {
     const offsets: number[] = [];
-    const { promise, resolve, reject } = deferred<void>();
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
     const handle = ({ offset }: { offset: number }) => void (offsets.push(offset) === RECORDS && resolve());
     await using consumer = await topic.consume("readers", handle, { from: "earliest" });
     consumer.done.catch(reject);
@@ -26,7 +25,7 @@ const READS: Record<string, (topic: Topic<number>) => Promise<number[]>> = {
   },
   "a worker": async (topic) => {
     const offsets: number[] = [];
-    const { promise, resolve } = deferred<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     await using _worker = await topic.work(
       "workers",
       (_value, { offset }) => void (offsets.push(offset) === RECORDS && resolve()),

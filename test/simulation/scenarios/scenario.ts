@@ -114,8 +114,7 @@ export class Scenario {
   /** Connects a client in a new process, or in that of another client. */
   async connect(options: Partial<ConnectOptions> = {}, beside?: ScenarioClient): Promise<ScenarioClient> {
     const process = beside?.process ?? new Machine({ world: this.world, name: `client-${++this.#clients}` }).start();
-    const isolation = this.#isolations.get(process) ?? new Isolation(process.clock);
-    this.#isolations.set(process, isolation);
+    const isolation = this.#isolations.getOrInsertComputed(process, () => new Isolation(process.clock));
     const { clock, random, hold } = process;
     const { dial } = this.network.portsOf(process);
     const ports = {

@@ -243,10 +243,7 @@ test("totals, progress and named producers are named by a mirror, the first back
   const { source, target, mirror, copy, said } = await setUp(context);
   const named = await source.cluster.connect({ producer: "billing" });
   for (const value of ["quick", "slow"]) await named.topic("jobs").send(value);
-  let release = (): void => {};
-  const released = new Promise<void>((resolve) => {
-    release = resolve;
-  });
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
   const worker = await source.topic.work("run", (value) => (value === "slow" ? released : undefined));
   await source.cluster.clock.advance(1_000);
   const lines = [

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { Probes } from "../../../src/tools/bench/probes/probes.ts";
 import { until } from "../../support/until.ts";
 
-const PROGRAM = fileURLToPath(new URL("two-threads-program.ts", import.meta.url));
+const PROGRAM = join(import.meta.dirname, "two-threads-program.ts");
 
 test("a probe counts the syncs of the main thread, also in a process with a second thread", async (context) => {
   const probes = await Probes.listen();

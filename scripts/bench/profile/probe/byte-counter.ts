@@ -25,9 +25,8 @@ export class ByteCounter {
     if (bytes < SAMPLE_BYTES && this.#random() * SAMPLE_BYTES >= bytes) return;
     const stack = currentStack();
     const key = stack.map(({ url, lineNumber }) => `${url}:${lineNumber}`).join();
-    const sample = this.#byStack.get(key) ?? { stack, amount: 0 };
+    const sample = this.#byStack.getOrInsertComputed(key, () => ({ stack, amount: 0 }));
     sample.amount += Math.max(bytes, SAMPLE_BYTES);
-    this.#byStack.set(key, sample);
   }
 }
 

@@ -20,7 +20,7 @@ function textMatcher(text: string, decoder: RecordDecoder | undefined): RecordMa
   // as Latin-1, which takes half the time.
   const isAscii = Buffer.byteLength(text) === text.length;
   const encoding = isAscii ? "latin1" : "utf8";
-  const pattern = new RegExp(text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&"), isAscii ? "i" : "iu");
+  const pattern = new RegExp(RegExp.escape(text), isAscii ? "i" : "iu");
   const contains = (bytes: Buffer | undefined): boolean => {
     const decoded = decoder?.decode(bytes);
     if (decoded !== undefined && "json" in decoded) return pattern.test(decoded.json);

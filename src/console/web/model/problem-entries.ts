@@ -1,5 +1,4 @@
 /** Joins the problems of one kind into one entry, for the console and the command line. */
-import { groupBy } from "../../../base/algorithms/group-by.ts";
 import type { Problem } from "../../../client/index.ts";
 import { formatCount } from "./format.ts";
 
@@ -71,7 +70,7 @@ export function problemEntries<Item extends Summarized>({
   readonly problems: readonly Item[];
   readonly shortenedProblemKinds?: Readonly<Record<string, number>> | undefined;
 }): ProblemEntry<Item>[] {
-  return [...groupBy(problems, ({ kind }) => kind)].map(([kind, listed]) => {
+  return [...Map.groupBy(problems, ({ kind }) => kind)].map(([kind, listed]) => {
     const first = listed[0] as Item;
     const count = shortenedProblemKinds[kind] ?? listed.length;
     // A newer broker can report a kind that this program does not know.

@@ -35,7 +35,7 @@ function Marked({ preview, text }: { readonly preview: string; readonly text: st
 }
 
 /** Finds a text as the server does: without regard to case. */
-const patternOf = (text: string): RegExp => new RegExp(text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&"), "iu");
+const patternOf = (text: string): RegExp => new RegExp(RegExp.escape(text), "iu");
 
 /** The beginning of a value in one line, with its key below. */
 export const KeyAndValue = ({

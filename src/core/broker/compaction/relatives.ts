@@ -61,8 +61,7 @@ export class Relatives {
     const grown = this.#grown(replica);
     if (grown === undefined || this.#asking.has(replica)) return;
     const { topic, partition: asker } = grown;
-    const answers = this.#answers.get(replica) ?? new Map<number, Progress>();
-    this.#answers.set(replica, answers);
+    const answers = this.#answers.getOrInsertComputed(replica, () => new Map<number, Progress>());
     const mayRemove =
       hasRetention(topic.settings) || (findState(replica, PassState)?.tombstonesTo(Number.POSITIVE_INFINITY) ?? 0) > 0;
     const requests = [
@@ -161,7 +160,7 @@ export class Relatives {
       return page;
     } catch (thrown) {
       if (!(thrown instanceof QuireError)) throw thrown;
-      this.#unreadable.set(replica, (this.#unreadable.get(replica) ?? new Map()).set(request.partition, request));
+      this.#unreadable.getOrInsertComputed(replica, () => new Map()).set(request.partition, request);
       return undefined;
     }
   }

@@ -17,9 +17,7 @@ export function* assignRanges({ classes, topics, order }: AssignmentInput): Slic
   const classesOf = new Map<number, number[]>();
   classes.forEach(({ topics: places }, at) => {
     for (const place of places) {
-      const list = classesOf.get(place);
-      if (list === undefined) classesOf.set(place, [at]);
-      else list.push(at);
+      classesOf.getOrInsert(place, []).push(at);
     }
   });
   const merged = new Map<string, readonly string[]>();

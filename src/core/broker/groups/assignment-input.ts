@@ -26,11 +26,7 @@ export function* assignmentInput(
   for (const { memberId, instanceId, topics: names, pattern } of members) {
     const key = `${pattern} ${names.join(" ")}`;
     characters += key.length + 50;
-    let found = classes.get(key);
-    if (found === undefined) {
-      found = { subscription: { topics: names, pattern }, members: [] };
-      classes.set(key, found);
-    }
+    const found = classes.getOrInsertComputed(key, () => ({ subscription: { topics: names, pattern }, members: [] }));
     // A static member keeps its position when it returns with a different member id.
     const rank = instanceId === "" ? `m ${memberId}` : `i ${instanceId}`;
     order.set(memberId, rank);

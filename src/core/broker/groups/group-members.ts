@@ -257,9 +257,7 @@ class AssignedPartitions {
     const byMember = new Map<string, Map<ReplicaSetId, number>>();
     for (const [id, { memberId, generation }] of group.owners) {
       if (target !== undefined && target.get(id) !== memberId) continue;
-      const assigned = byMember.get(memberId);
-      if (assigned === undefined) byMember.set(memberId, new Map([[id, generation]]));
-      else assigned.set(id, generation);
+      byMember.getOrInsertComputed(memberId, () => new Map()).set(id, generation);
     }
     this.#group = group;
     this.#target = target;

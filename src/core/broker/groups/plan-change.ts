@@ -142,9 +142,7 @@ function assignedOf(
     )
       continue;
     counts.set(memberId, count + 1);
-    const list = assigned.get(memberId);
-    if (list === undefined) assigned.set(memberId, [id]);
-    else list.push(id);
+    assigned.getOrInsert(memberId, []).push(id);
   }
   return [...assigned];
 }

@@ -47,10 +47,7 @@ export class FenceWriter implements ModuleLeadership {
   }
 
   propose(partitions: number, merger: BatchMerger): void {
-    let resolve: (outcome: unknown) => void;
-    const promise = new Promise((settle) => {
-      resolve = settle;
-    });
+    const { promise, resolve } = Promise.withResolvers();
     // Set first, because a callback of the flush may offer further batches.
     this.proposed = { partitions, outcome: promise };
     // Admitted batches may have moved keys, and must precede the fence.

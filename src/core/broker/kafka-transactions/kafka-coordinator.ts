@@ -270,8 +270,7 @@ export class KafkaCoordinator {
     if (transaction === undefined || this.#tended.has(transaction)) return;
     const delivery = this.#deliver(transaction);
     const monotonicMs = this.#services.clock.monotonicMs();
-    const seenMs = this.#firstSeenMs.get(transaction) ?? monotonicMs;
-    this.#firstSeenMs.set(transaction, seenMs);
+    const seenMs = this.#firstSeenMs.getOrInsert(transaction, monotonicMs);
     const openMs = Math.max(nowMs - transaction.sinceMs, monotonicMs - seenMs);
     const isDue = delivery === undefined ? openMs >= timeoutMs : delivery.isDone;
     if (!isDue) return;

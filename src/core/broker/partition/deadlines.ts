@@ -36,11 +36,7 @@ export class Deadlines {
       this.#timer = this.#clock.every(this.#periodMs, () => this.#sweep());
     }
     const at = Math.max(Math.ceil((now + delayMs) / this.#periodMs), this.#sweptThrough + 1);
-    let slot = this.#slots.get(at);
-    if (slot === undefined) {
-      slot = new Set();
-      this.#slots.set(at, slot);
-    }
+    const slot = this.#slots.getOrInsertComputed(at, () => new Set());
     slot.add(entry);
     return slot;
   }

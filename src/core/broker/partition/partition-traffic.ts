@@ -61,10 +61,6 @@ export class TrafficCounters {
 
   #of(id: ReplicaSetId): PartitionTraffic {
     this.#changed.add(id);
-    const known = this.#partitions.get(id);
-    if (known !== undefined) return known;
-    const traffic = new PartitionTraffic();
-    this.#partitions.set(id, traffic);
-    return traffic;
+    return this.#partitions.getOrInsertComputed(id, () => new PartitionTraffic());
   }
 }

@@ -27,8 +27,7 @@ export class Allocators {
 
   allocate({ id, topic, settings }: QueueGroupInfo, demands: readonly Demand[]): Allocation[] {
     const { view, clock } = this.#services;
-    const allocator = this.ofGroups.get(id) ?? new LimitAllocator(clock.monotonicMs());
-    this.ofGroups.set(id, allocator);
+    const allocator = this.ofGroups.getOrInsertComputed(id, () => new LimitAllocator(clock.monotonicMs()));
     const { calendar } = clock;
     const allocations = allocator.allocate(
       settings,

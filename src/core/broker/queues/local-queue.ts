@@ -309,8 +309,7 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
       const priority = this.#share.choose(priorities);
       const dispatcher = this.#nextWith(priority, taker.partitions);
       if (dispatcher === undefined) break;
-      const draft = drafts.get(dispatcher) ?? new LeaseDraft();
-      drafts.set(dispatcher, draft);
+      const draft = drafts.getOrInsertComputed(dispatcher, () => new LeaseDraft());
       draft.hasCompany = count > draft.offsets.length;
       bytes -= draft.bytes;
       const before = dispatcher.priorities;

@@ -253,10 +253,10 @@ export class LocalQueues implements QueuePartitionOwner {
   /** @throws QuireError UNSUPPORTED */
   groupOf(info: QueueGroupInfo): LocalQueue {
     const policy = this.#requiredPolicy(info);
-    const queue =
-      this.#queues.get(info.id) ??
-      new LocalQueue(info, policy, this.#services, isCompanionGroup(info) ? this.#offerCompanionJobs : undefined);
-    this.#queues.set(info.id, queue);
+    const queue = this.#queues.getOrInsertComputed(
+      info.id,
+      () => new LocalQueue(info, policy, this.#services, isCompanionGroup(info) ? this.#offerCompanionJobs : undefined),
+    );
     this.#parked.noteUse(queue);
     queue.update(info, policy);
     return queue;

@@ -268,7 +268,7 @@ function isEmptiedQueue(replica: Replica): boolean {
   const { log, logStartOffset } = replica;
   const state =
     log.bytes > EMPTY_LOG_BYTES_MAX && logStartOffset === log.endOffset ? findState(replica, QueueState) : undefined;
-  return state?.pieces.length === 0 && [...state.groups.values()].some(({ served }) => served !== undefined);
+  return state?.pieces.length === 0 && state.groups.values().some(({ served }) => served !== undefined);
 }
 
 const hasRecordsInHead = ({ log, logStartOffset }: Replica): boolean =>

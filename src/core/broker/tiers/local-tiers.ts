@@ -92,8 +92,7 @@ export class LocalTiers {
   }
 
   readonly historyOf = (replica: Replica): History => {
-    if (!this.#histories.has(replica)) this.#histories.set(replica, new TieredHistory(replica, this.#historyParts));
-    return this.#histories.get(replica) as History;
+    return this.#histories.getOrInsertComputed(replica, () => new TieredHistory(replica, this.#historyParts));
   };
 
   #folderOf({ replicaSetId }: Replica): string {
@@ -161,10 +160,10 @@ export class LocalTiers {
       recovered.tick();
       return true;
     }
-    const tiered =
-      this.#replicas.get(replica) ??
-      new TieredReplica({ services: this.services, replica, folder: this.#folderOf(replica) });
-    this.#replicas.set(replica, tiered);
+    const tiered = this.#replicas.getOrInsertComputed(
+      replica,
+      () => new TieredReplica({ services: this.services, replica, folder: this.#folderOf(replica) }),
+    );
     tiered.tick(topic, partition, isDiskLow());
     return true;
   }

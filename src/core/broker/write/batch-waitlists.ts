@@ -49,9 +49,8 @@ export class BatchWaitlists {
     const { inflight, partitions } = this.#options;
     const bytes = request.batch.body.length;
     inflight.take(bytes);
-    const waitlists = this.#waitlists.get(request.topic) ?? new Map<string, Waitlist>();
-    const waitlist = waitlists.get(keyOf(request)) ?? { last: Promise.resolve(), refusals: 0 };
-    this.#waitlists.set(request.topic, waitlists.set(keyOf(request), waitlist));
+    const waitlists = this.#waitlists.getOrInsertComputed(request.topic, () => new Map());
+    const waitlist = waitlists.getOrInsertComputed(keyOf(request), () => ({ last: Promise.resolve(), refusals: 0 }));
     const { refusals } = waitlist;
     const { leadership } = replica;
     const answer: Done = (outcome) => {

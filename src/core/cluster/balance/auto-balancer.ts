@@ -211,7 +211,7 @@ export class AutoBalancer {
     const excessBytes = new Map(
       brokers.map((nodeId) => [nodeId, -roomBytesOf(full.get(nodeId) ?? {}, diskLimits) / (sharers.get(nodeId) ?? 1)]),
     );
-    const isRoomElsewhere = [...disks.values()].some((disk) => roomBytesOf(disk, diskLimits) > 0);
+    const isRoomElsewhere = disks.values().some((disk) => roomBytesOf(disk, diskLimits) > 0);
     // Brokers that share one disk, as in development, have nowhere to move to. The problems of the statistics warn
     // about such a disk.
     if (!isRoomElsewhere) return;

@@ -56,9 +56,7 @@ export class Draft {
     const machines = new Map<string, number>();
     const all = new Map<NodeId, Holder>();
     const numberOf = (numbers: Map<string, number>, name: string): number => {
-      const number = numbers.get(name) ?? all.size;
-      numbers.set(name, number);
-      return number;
+      return numbers.getOrInsertComputed(name, () => all.size);
     };
     for (const broker of brokers) {
       const { nodeId, isAvailable, roomBytes } = broker;
@@ -150,8 +148,7 @@ export class Draft {
       if (isFixed) continue;
       const part = Math.floor((TOPIC_PARTS * (partition + 0.5)) / (partitionCounts.get(topic) ?? 1));
       const key = bytes > largeBytes ? -1 - sizeClass(bytes) : part;
-      const rows = classes.get(key) ?? [];
-      classes.set(key, rows);
+      const rows = classes.getOrInsert(key, []);
       rows.push(row);
       yield;
     }

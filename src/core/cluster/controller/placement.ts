@@ -115,9 +115,8 @@ function loadsOf(candidates: readonly Candidate[], rotation: number, first: Node
   const racks = new Map<string, Domain>();
   const machines = new Map<string, Domain>();
   const join = (domains: Map<string, Domain>, name: string): Domain => {
-    const domain = domains.get(name) ?? { brokers: 0, replicas: 0 };
+    const domain = domains.getOrInsertComputed(name, () => ({ brokers: 0, replicas: 0 }));
     domain.brokers += 1;
-    domains.set(name, domain);
     return domain;
   };
   return rotated.map((candidate) => {

@@ -77,9 +77,7 @@ export class ConsumerGroups implements MetadataSection {
     const idsByGroup = new Map<string, ReplicaSetId[]>();
     for (const id of ids) {
       for (const name of this.#groupsAt.get(id) ?? []) {
-        const list = idsByGroup.get(name);
-        if (list === undefined) idsByGroup.set(name, [id]);
-        else list.push(id);
+        idsByGroup.getOrInsert(name, []).push(id);
       }
     }
     for (const [name, deleted] of idsByGroup) {
@@ -159,9 +157,7 @@ export class ConsumerGroups implements MetadataSection {
       for (const id of before.owners.keys()) if (!group.owners.has(id)) this.#removeAt(id, group.name);
     for (const id of group.owners.keys()) {
       if (before?.owners.has(id) === true) continue;
-      const names = this.#groupsAt.get(id);
-      if (names === undefined) this.#groupsAt.set(id, new Set([group.name]));
-      else names.add(group.name);
+      this.#groupsAt.getOrInsertComputed(id, () => new Set()).add(group.name);
     }
     const bytes = bytesOf(group);
     this.#bytes += bytes - (this.#groupBytes.get(group.name) ?? 0);

@@ -44,11 +44,10 @@ export function rowOf({ members, owners, ...group }: GroupInfo): GroupRow {
     ({ memberId, instanceId, clientId, sessionTimeoutMs, topics, pattern, details }, at): MemberRow => {
       places.set(memberId, at);
       const key = `${pattern}:${topics.join(",")}`;
-      let subscription = subscriptions.get(key);
-      if (subscription === undefined) {
-        subscription = { place: subscriptions.size, row: [topics, pattern] };
-        subscriptions.set(key, subscription);
-      }
+      const subscription = subscriptions.getOrInsertComputed(key, () => ({
+        place: subscriptions.size,
+        row: [topics, pattern],
+      }));
       const row = [memberId, instanceId, clientId, sessionTimeoutMs, subscription.place] as const;
       return details === undefined ? row : [...row, details];
     },

@@ -75,14 +75,12 @@ export class ReplicaCounts {
   }
 
   #of(nodeId: NodeId): Counts {
-    const counts = this.#counts.get(nodeId) ?? {
+    return this.#counts.getOrInsertComputed(nodeId, () => ({
       replicas: 0,
       preferredLeaders: 0,
       mentions: 0,
       targets: 0,
       leaving: 0,
-    };
-    this.#counts.set(nodeId, counts);
-    return counts;
+    }));
   }
 }

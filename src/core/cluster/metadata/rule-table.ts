@@ -28,9 +28,10 @@ export class RuleTable {
     const drafts = new Map<string, Map<string, AccessRule>>();
     const draftOf = (changed: AccessRule): Map<string, AccessRule> => {
       const principal = holderOf(changed.principal);
-      const draft = drafts.get(principal) ?? new Map(this.of(principal).map((rule) => [ruleKey(rule), rule]));
-      drafts.set(principal, draft);
-      return draft;
+      return drafts.getOrInsertComputed(
+        principal,
+        () => new Map(this.of(principal).map((rule) => [ruleKey(rule), rule])),
+      );
     };
     const removed = remove.filter((rule) => draftOf(rule).delete(ruleKey(rule)));
     const added = add.filter((rule) => !draftOf(rule).has(ruleKey(rule)) && draftOf(rule).set(ruleKey(rule), rule));

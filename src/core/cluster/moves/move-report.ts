@@ -90,9 +90,8 @@ export async function collectReports(
   for (const id of ids) {
     const leader = view.leader(id)?.nodeId;
     if (leader === undefined) continue;
-    const led = byLeader.get(leader) ?? [];
+    const led = byLeader.getOrInsert(leader, []);
     led.push(id);
-    byLeader.set(leader, led);
   }
   const answers = await Promise.allSettled([...byLeader].map(async ([leader, led]) => await reportMoves(leader, led)));
   const reports = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value : []));

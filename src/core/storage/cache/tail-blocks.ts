@@ -44,11 +44,10 @@ export class TailBlocks {
     if (bytes > left) this.#skip(left);
     const position = this.#head;
     const number = Math.floor(position / BLOCK_BYTES);
-    let block = this.#blocks.get(number);
-    if (block === undefined) {
-      block = { memory: this.#spare.pop() ?? ownBuffer(BLOCK_BYTES), frames: 0 };
-      this.#blocks.set(number, block);
-    }
+    const block = this.#blocks.getOrInsertComputed(number, () => ({
+      memory: this.#spare.pop() ?? ownBuffer(BLOCK_BYTES),
+      frames: 0,
+    }));
     writeFrame(block.memory, position % BLOCK_BYTES, frame);
     block.frames += 1;
     this.#head += bytes;

@@ -122,9 +122,7 @@ export class LevelStore implements ReplicaStore {
     const logs = new Map<string, Buffer[]>();
     for (const [key, page] of await this.#database.entries("log/")) {
       const logKey = key.slice("log/".length, key.lastIndexOf("."));
-      const pages = logs.get(logKey);
-      if (pages === undefined) logs.set(logKey, [page]);
-      else pages.push(page);
+      logs.getOrInsert(logKey, []).push(page);
     }
     return logs;
   }

@@ -99,9 +99,7 @@ export class RecoveredJournal {
   }
 
   #addLog(file: number, key: string): void {
-    const logs = this.logsOf.get(file);
-    if (logs === undefined) this.logsOf.set(file, new Set([key]));
-    else logs.add(key);
+    this.logsOf.getOrInsertComputed(file, () => new Set()).add(key);
   }
 }
 

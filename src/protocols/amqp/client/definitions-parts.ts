@@ -1,4 +1,3 @@
-import { groupBy } from "../../../base/algorithms/group-by.ts";
 import { amqpLimits } from "../model/amqp-limits.ts";
 import { type DefinitionsFile, type FileEntry, LIST_NAMES, type ListName } from "../model/definitions-file.ts";
 
@@ -56,7 +55,7 @@ function references(file: DefinitionsFile): (list: ListName, entry: Entry) => Pl
     for (const entry of file[list])
       known.set(keyOf(list, entry.name, "vhost" in entry ? entry.vhost : ""), [list, entry]);
   }
-  const topicPermissions = groupBy(file.topic_permissions, ({ user, vhost }) => keyOf("permissions", user, vhost));
+  const topicPermissions = Map.groupBy(file.topic_permissions, ({ user, vhost }) => keyOf("permissions", user, vhost));
   return (list, entry) => {
     const keys = "vhost" in entry ? [keyOf("vhosts", String(entry.vhost))] : [];
     const limiting: Placed[] = [];

@@ -21,8 +21,7 @@ export function amqpNames(view: ClusterView): ProtocolNames {
     ofTopic(topic) {
       const version = view.sectionVersion("amqp");
       if (version !== known.version) known = { version, names: new WeakMap() };
-      if (!known.names.has(topic)) known.names.set(topic, ofOwner(view, topic.name));
-      return known.names.get(topic);
+      return known.names.getOrInsertComputed(topic, () => ofOwner(view, topic.name));
     },
     ofQueue: ({ amqp, topic }) =>
       amqp && { ...named(amqp, "AMQP queue", false), ownerTopic: amqp.ownsTopic ? "" : topic },

@@ -19,8 +19,7 @@ export const amqpKind: StateKind = {
     omitted: "the topics of queues become ordinary ones",
     async find({ source, target }) {
       const [own, present] = await Promise.all([objectsOf(source), objectsOf(target)]);
-      const lacking = [...own].filter((name) => !present.has(name));
-      return namedThings(lacking, "AMQP object");
+      return namedThings([...own.difference(present)], "AMQP object");
     },
     topicNotices: async () => (topic) => (topic.amqpQueue === undefined ? undefined : ORDINARY_COPY),
   },

@@ -164,7 +164,7 @@ function reportOf(
   let isComplete = true;
   for (const progress of offsets) {
     const { topic, partition, recordsPerSecond } = progress;
-    const row = rows.get(topic) ?? {
+    const row = rows.getOrInsertComputed(topic, () => ({
       group: "",
       topic,
       lagRecords: 0,
@@ -172,8 +172,7 @@ function reportOf(
       recordsPerSecond: 0,
       stalledOffset: 0,
       stalledSinceMs: 0,
-    };
-    rows.set(topic, row);
+    }));
     row.recordsPerSecond += recordsPerSecond;
     const lag = lags.get(progress);
     const info = view.topic(topic);

@@ -1,4 +1,3 @@
-import { groupBy } from "../../../base/algorithms/group-by.ts";
 import type { Qos } from "./message.ts";
 import { mqttLimits } from "./mqtt-limits.ts";
 
@@ -38,7 +37,7 @@ export const optionsOf = (grant: Grant): SubscriptionOptions => ({
  */
 export function splitByIdentifier(grants: readonly Grant[]): (readonly Grant[])[] {
   if (grants.length === 1) return [grants];
-  const copies = [...groupBy(grants, (grant) => optionsOf(grant).identifier).values()];
+  const copies = [...Map.groupBy(grants, (grant) => optionsOf(grant).identifier).values()];
   const rest = copies.splice(mqttLimits.copiesPerMessage - 1).flat();
   return rest.length === 0 ? copies : [...copies, rest];
 }

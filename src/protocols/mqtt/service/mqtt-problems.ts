@@ -1,4 +1,3 @@
-import { groupBy } from "../../../base/algorithms/group-by.ts";
 import { sumOf } from "../../../base/algorithms/sum-of.ts";
 import { formatDuration, formatShare, plural } from "../../../base/text/format.ts";
 import type { BrokerReport } from "../../../core/links/broker-report.ts";
@@ -39,7 +38,7 @@ export function* mqttProblems({ now, seen }: Findings): Iterable<Problem> {
     };
   }
   const losses = reports.flatMap((report) => report.losses);
-  for (const [reason, some] of groupBy(losses, (loss) => loss.reason)) {
+  for (const [reason, some] of Map.groupBy(losses, (loss) => loss.reason)) {
     const { cause, remedy = "Read the logs of the brokers" } = explainDrop(reason);
     const count = sumOf(some, (loss) => loss.count);
     const summary = `Brokers dropped ${plural(count, "MQTT message")} (${reason}): ${cause}`;

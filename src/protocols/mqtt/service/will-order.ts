@@ -1,7 +1,6 @@
 /** Keeps the wills that a device has left under other client ids from following its "online". */
 
 import { hash } from "node:crypto";
-import { groupBy } from "../../../base/algorithms/group-by.ts";
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.ts";
 import { QuireError } from "../../../base/errors.ts";
 import { metadataNotRead } from "../../../base/refusals.ts";
@@ -104,7 +103,7 @@ export class WillOrder {
       const some: Waiter[] = [];
       for (const waiter of waiting) if (some.push(waiter) === NEWCOMERS_PER_SEARCH) break;
       // The newest of several connections with one will settles it for all.
-      const groups = [...groupBy(some, ({ newcomer }) => newcomer.key).values()];
+      const groups = [...Map.groupBy(some, ({ newcomer }) => newcomer.key).values()];
       const newcomers = groups.map((group) => group.map(({ newcomer }) => newcomer).reduce(newerOf));
       const found = await this.#ask((call) => this.#find({ partition, newcomers }, call));
       if (this.#routing.mqtt.stopped.aborted) break;

@@ -98,15 +98,13 @@ function counterOf(metrics: Metrics, method: string): Method["count"] {
   const counters = new Map<number, Counter>();
   return (answer) => {
     const code = answer?.status?.code ?? Code.OK;
-    if (!counters.has(code))
-      counters.set(
-        code,
-        metricsOf(metrics, rocketmqMetrics).counter("quire_rocketmq_requests_total", {
-          method,
-          code: CODE_NAMES.get(code) ?? "",
-        }),
-      );
-    counters.get(code)?.add();
+    const counter = counters.getOrInsertComputed(code, () =>
+      metricsOf(metrics, rocketmqMetrics).counter("quire_rocketmq_requests_total", {
+        method,
+        code: CODE_NAMES.get(code) ?? "",
+      }),
+    );
+    counter.add();
   };
 }
 

@@ -1,4 +1,3 @@
-import { groupBy } from "../../../base/algorithms/group-by.ts";
 import { sumOf } from "../../../base/algorithms/sum-of.ts";
 import type { BrokerReport } from "../../../core/links/broker-report.ts";
 import type { HalfReport } from "../state/half-messages-port.ts";
@@ -21,7 +20,7 @@ export const reportedCounts = (
  * last.
  */
 export function countsByTopic(parts: readonly HalfMessageCount[]): HalfMessageCount[] {
-  const counts = [...groupBy(parts, ({ topic }) => topic)].map(([topic, some]) => ({
+  const counts = [...Map.groupBy(parts, ({ topic }) => topic)].map(([topic, some]) => ({
     topic,
     undecided: sumOf(some, ({ undecided }) => undecided),
     dead: sumOf(some, ({ dead }) => dead),

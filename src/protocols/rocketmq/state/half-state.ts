@@ -105,7 +105,7 @@ export class HalfState implements ModuleState {
         for (const transactionId of step.transactionIds) this.#check(transactionId, step.nowMs);
         return;
       case "forget":
-        for (const transactionId of [...this.outcomes.keys()].slice(0, step.count)) this.outcomes.delete(transactionId);
+        for (const transactionId of this.outcomes.keys().take(step.count)) this.outcomes.delete(transactionId);
         return;
       case "restore":
         if (step.page !== this.restoredPages) return;

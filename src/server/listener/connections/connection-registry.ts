@@ -191,7 +191,7 @@ function searchFor(
   idOf: (connection: ClientConnection) => string,
   named: NonNullable<ConnectionQuery["named"]>,
 ): Matcher {
-  const pattern = new RegExp(part.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "i");
+  const pattern = new RegExp(RegExp.escape(part), "i");
   const has = (text: string): boolean => pattern.test(text);
   return (connection) =>
     has(connection.clientId) ||

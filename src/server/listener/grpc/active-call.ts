@@ -1,7 +1,6 @@
 import { setMaxListeners } from "node:events";
 import type { Metadata } from "@grpc/grpc-js";
 import type { CallContext } from "../../../base/call-context.ts";
-import { CallSignal } from "../../../base/call-signal.ts";
 import { QuireError } from "../../../base/errors.ts";
 import { connectionOf } from "../../../wire/server/call-connection.ts";
 import type { ConnectionSecurity } from "../../../wire/tls/connection-security.ts";
@@ -57,7 +56,7 @@ export class ActiveCall {
   /** Counts the messages of a stream, if a step has set it. */
   listedConnection: Pick<ClientConnection, "countRequest"> | undefined;
   readonly #call: ArrivingCall;
-  readonly #signal = new CallSignal();
+  readonly #ended = new AbortController();
   readonly #endListeners: ((error: QuireError | undefined) => void)[] = [];
   #hasEnded = false;
 
@@ -67,7 +66,7 @@ export class ActiveCall {
     this.isStream = isStream;
     this.request = request;
     this.headers = call.metadata;
-    const signal = this.#signal;
+    const { signal } = this.#ended;
     // Without this, Node would warn of a memory leak, because every partition of a request may add a listener.
     setMaxListeners(0, signal);
     // A step that added a field with a spread would give the context of each call a hidden class of its own.
@@ -122,7 +121,7 @@ export class ActiveCall {
   end(error?: QuireError): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
-    this.#signal.abort(error ?? callEnded);
+    this.#ended.abort(error ?? callEnded);
     for (const listener of this.#endListeners) listener(error);
   }
 }

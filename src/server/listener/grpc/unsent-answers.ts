@@ -87,9 +87,7 @@ export class UnsentAnswers {
   }
 
   #connectionOf(address: string): Connection {
-    const connection = this.#connections.get(address) ?? { bytes: 0, waiting: new Set() };
-    this.#connections.set(address, connection);
-    return connection;
+    return this.#connections.getOrInsertComputed(address, () => ({ bytes: 0, waiting: new Set() }));
   }
 
   /** After the last counted answer, all calls continue, because no later event would resume the others. */

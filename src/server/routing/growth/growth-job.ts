@@ -79,8 +79,12 @@ export class GrowthJob {
     if (this.#topics?.get(name)?.topicId !== topic?.topicId) this.#topics?.delete(name);
     if (this.#topics === undefined || topic === undefined || last === undefined) return;
     const { topicId, assignments } = topic;
-    const progress = this.#topics.get(name) ?? { topicId, asked: new Map(), unrecorded: [], isRecording: false };
-    this.#topics.set(name, progress);
+    const progress = this.#topics.getOrInsertComputed(name, () => ({
+      topicId,
+      asked: new Map(),
+      unrecorded: [],
+      isRecording: false,
+    }));
     for (const { partition, replicaSetId } of assignments.slice(0, last.from)) {
       // The producers of a parent pause from its fence until its children accept records.
       const mayWrite = last.fences[partition] === null && this.#haveLeaders(assignments, last, partition);

@@ -116,11 +116,7 @@ async function viewsOf(
   context: CallContext,
 ): Promise<Map<FlowRelative, FlowView>> {
   const { permissions } = context;
-  const byPartition = new Map<string, FlowRelative[]>();
-  for (const relative of relatives) {
-    const key = `${relative.topic}/${relative.partition}`;
-    if (byPartition.get(key)?.push(relative) === undefined) byPartition.set(key, [relative]);
-  }
+  const byPartition = Map.groupBy(relatives, ({ topic, partition }) => `${topic}/${partition}`);
   const views = new Map<FlowRelative, FlowView>();
   for (const open of byPartition.values()) {
     const { topic, partition } = open[0] as FlowRelative;

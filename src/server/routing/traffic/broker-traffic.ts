@@ -166,8 +166,7 @@ export class BrokerTraffic {
     for (const find of this.#finders) yield* scan(find(topic), (row) => add(readers, row));
     const workers = new Map<string, { group: string; protocol: string; count: number }>();
     yield* scan(book.of("worker", topic), ({ group = "", party: { protocol }, isConnected }) => {
-      const sum = workers.get(`${protocol} ${group}`) ?? { group, protocol, count: 0 };
-      workers.set(`${protocol} ${group}`, sum);
+      const sum = workers.getOrInsertComputed(`${protocol} ${group}`, () => ({ group, protocol, count: 0 }));
       if (isConnected) sum.count += 1;
     });
     return {

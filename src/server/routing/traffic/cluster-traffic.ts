@@ -4,7 +4,6 @@
  * If a report was cut, the brokers are asked again for the selected parties, so that their figures are whole.
  */
 
-import { groupBy } from "../../../base/algorithms/group-by.ts";
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import { connectionLimits } from "../../../base/limits.ts";
@@ -107,7 +106,7 @@ export class MergedSide {
   parties(keys: readonly string[], side: "writers" | "readers"): TopicParty[] {
     const named = new Set(keys);
     const unnamed = [...this.#rows].filter(([key]) => !named.has(key));
-    for (const [protocol, [only, second]] of groupBy(unnamed, ([, { party }]) => party.protocol)) {
+    for (const [protocol, [only, second]] of Map.groupBy(unnamed, ([, { party }]) => party.protocol)) {
       const isAlone = second === undefined && !this.#others.some(({ party }) => party.protocol === protocol);
       if (only !== undefined && only[1].party.kind !== "others" && isAlone) named.add(only[0]);
     }

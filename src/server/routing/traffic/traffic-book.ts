@@ -154,7 +154,7 @@ export class TrafficBook {
 
   #put(role: Role, key: string, tally: Tally): Tally {
     const subjects = this.#byRole[role];
-    subjects.set(tally.subject, (subjects.get(tally.subject) ?? new Map()).set(key, tally));
+    subjects.getOrInsertComputed(tally.subject, () => new Map()).set(key, tally);
     this.#size += 1;
     return tally;
   }

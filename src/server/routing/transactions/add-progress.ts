@@ -145,8 +145,7 @@ async function generationWithoutMember(
   await findTopic(routing, topic, context);
   const known = routing.groups.group(name);
   if (known !== undefined && isUsable(known, topic, routing.time.now().earliestMs)) return known.generation;
-  if (!catchUps.has(name)) catchUps.set(name, newestGroup(routing, name, context));
-  await catchUps.get(name);
+  await catchUps.getOrInsertComputed(name, () => newestGroup(routing, name, context));
   const before = routing.groups.group(name);
   if (before !== undefined && before.members.size > 0) throw groupNotEmpty(name, before.members.size);
   if (before !== undefined && isUsable(before, topic, routing.time.now().earliestMs)) return before.generation;

@@ -82,7 +82,7 @@ function askThrough<Kind extends RequestKind>(
     const partition = view.partition(request);
     const leader = (partition && view.seekLeader(partition.replicaSetId)?.nodeId) ?? view.self;
     if (leader === view.self) answers[at] = transactions.answer(request as TransactionRequest).catch(toRefusal);
-    else if (remote.get(leader)?.push(at) === undefined) remote.set(leader, [at]);
+    else remote.getOrInsert(leader, []).push(at);
   });
   for (const [leader, positions] of remote) {
     while (positions.length > 0) {

@@ -55,9 +55,9 @@ export class JwtLogins {
    */
   check(jwt: string, source: string): Promise<Login> {
     const hash = hashOfToken(jwt);
-    const check = this.#checks.get(hash) ?? this.#check(jwt, hash, source).finally(() => this.#checks.delete(hash));
-    this.#checks.set(hash, check);
-    return check;
+    return this.#checks.getOrInsertComputed(hash, () =>
+      this.#check(jwt, hash, source).finally(() => this.#checks.delete(hash)),
+    );
   }
 
   async #check(jwt: string, hash: string, source: string): Promise<Login> {

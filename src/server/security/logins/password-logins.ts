@@ -106,7 +106,7 @@ export class PasswordLogins {
   async attempt(credentials: PasswordCredentials, source: string, signal: AbortSignal): Promise<Login | undefined> {
     signal.throwIfAborted();
     const key = this.#attemptKey(credentials, source);
-    const attempt: Attempt = this.#attempts.get(key) ?? {
+    const attempt: Attempt = this.#attempts.getOrInsertComputed(key, () => ({
       callers: 0,
       verifier: this.#inTurn(
         credentials,
@@ -117,8 +117,7 @@ export class PasswordLogins {
         },
         (user) => this.#verify(credentials, source, user),
       ).finally(() => this.#attempts.delete(key)),
-    };
-    this.#attempts.set(key, attempt);
+    }));
     attempt.callers += 1;
     const forget = onAbort(signal, () => {
       attempt.callers -= 1;

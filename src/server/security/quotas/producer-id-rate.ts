@@ -29,8 +29,7 @@ export class ProducerIdRate {
     const nowMs = this.#clock.monotonicMs();
     this.#sweep(nowMs);
     const limit = limits.producerIdsPerSecond;
-    const bucket = this.#buckets.get(user) ?? new RateBucket(limit, nowMs);
-    this.#buckets.set(user, bucket);
+    const bucket = this.#buckets.getOrInsertComputed(user, () => new RateBucket(limit, nowMs));
     const waitMs = bucket.waitMs(bucket.nextPlace, nowMs);
     if (waitMs > WAIT_MS_MAX) {
       const message =

@@ -1,4 +1,3 @@
-import { groupBy } from "../../../base/algorithms/group-by.ts";
 import { plural } from "../../../base/text/format.ts";
 import type { LossReport } from "../../../core/links/broker-report.ts";
 import type { Findings } from "./findings.ts";
@@ -13,7 +12,7 @@ const COMPARE_WAIT_MS = 30_000;
 export function* lostRecords({ now, names }: Findings): Iterable<Problem> {
   for (const { info, report } of now.brokers) {
     const { nodeId } = info;
-    for (const [topic, losses] of groupBy(report?.losses ?? [], (loss) => loss.topic)) {
+    for (const [topic, losses] of Map.groupBy(report?.losses ?? [], (loss) => loss.topic)) {
       const [first] = losses;
       if (first === undefined) continue;
       const folder =

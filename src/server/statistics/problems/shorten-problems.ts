@@ -1,5 +1,4 @@
 /** Chooses the problems for an answer of limited size. */
-import { groupBy } from "../../../base/algorithms/group-by.ts";
 import type { Problem } from "./problem.ts";
 
 interface Shortened {
@@ -15,7 +14,7 @@ interface Shortened {
  */
 export function shortenProblems(problems: readonly Problem[], countMax: number): Shortened {
   if (problems.length <= countMax) return { listed: problems, shortenedKinds: {} };
-  const kinds = [...groupBy(problems, ({ kind }) => kind)];
+  const kinds = [...Map.groupBy(problems, ({ kind }) => kind)];
   const places = new Map<string, number>();
   let left = countMax;
   // The smallest kinds choose first, and leave their unused places to the others.

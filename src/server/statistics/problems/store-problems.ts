@@ -1,4 +1,3 @@
-import { groupBy } from "../../../base/algorithms/group-by.ts";
 import { MOVED_ADVICE } from "../../../base/store-failures.ts";
 import { capitalized } from "../../../base/text/capitalized.ts";
 import { formatBytes, formatDuration, plural } from "../../../base/text/format.ts";
@@ -23,7 +22,7 @@ export const storeProblems = (findings: Findings): Problem[] => [
 
 function* damaged({ now, seen, names }: Findings): Iterable<Problem> {
   const objects = now.brokers.flatMap(({ report }) => report?.store?.damaged ?? []);
-  for (const [topic, [first, ...others]] of groupBy(objects, (object) => object.topic)) {
+  for (const [topic, [first, ...others]] of Map.groupBy(objects, (object) => object.topic)) {
     if (first === undefined) continue;
     const { key, partition, startOffset, endOffset } = first;
     const offsets = endOffset > startOffset ? `offsets ${startOffset} to ${endOffset - 1}` : "entries";
@@ -110,7 +109,7 @@ function* behind({ now, earlier, seen, names }: Findings): Iterable<Problem> {
       ? topics.filter(({ tier }) => tier && tier.lagMs >= store.uploadAfterMs + OVERDUE_MS)
       : [];
   });
-  for (const [topic, reports] of groupBy(late, (report) => report.topic)) {
+  for (const [topic, reports] of Map.groupBy(late, (report) => report.topic)) {
     const { lagBytes, lagMs } = sumTiers(reports) ?? {};
     yield {
       kind: "STORE_BEHIND",

@@ -1,4 +1,3 @@
-import { groupBy } from "../../../base/algorithms/group-by.ts";
 import type { DamagedFile } from "../../../base/cluster/verification-status.ts";
 import { formatDuration, plural } from "../../../base/text/format.ts";
 import type { Findings } from "./findings.ts";
@@ -9,7 +8,7 @@ import { listedTopic, topicArguments } from "./topic-names.ts";
 export function* verificationProblems({ now, seen, names }: Findings): Iterable<Problem> {
   for (const { info, report } of now.brokers) {
     const { nodeId } = info;
-    for (const [topic, [first, ...others]] of groupBy(report?.damagedFiles ?? [], (file) => file.topic)) {
+    for (const [topic, [first, ...others]] of Map.groupBy(report?.damagedFiles ?? [], (file) => file.topic)) {
       if (first === undefined) continue;
       const like = others.length === 0 ? "" : `, like ${plural(others.length, "other file")}`;
       yield {

@@ -23,8 +23,7 @@ export async function clusterOf(quire: Quire, sections: readonly Section[]): Pro
     sections,
     may: (permission) => caller.unrestricted || allows(caller.rules, permission),
     once<Result>(make: (quire: Quire) => Result): Result {
-      if (!results.has(make)) results.set(make, make(quire));
-      return results.get(make) as Result;
+      return results.getOrInsertComputed(make, () => make(quire)) as Result;
     },
   };
 }

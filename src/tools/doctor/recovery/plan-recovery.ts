@@ -48,8 +48,7 @@ export function planRecovery(given: readonly Survey[], lostGiven: readonly numbe
   const all = surveys.flatMap(({ broker, copies }) =>
     copies.map((copy): PlacedCopy => ({ ...copy, nodeId: broker.nodeId })),
   );
-  const bySet = new Map<ReplicaSetId, PlacedCopy[]>();
-  for (const copy of all) bySet.set(copy.replicaSetId, [...(bySet.get(copy.replicaSetId) ?? []), copy]);
+  const bySet = Map.groupBy(all, ({ replicaSetId }) => replicaSetId);
   const metadataVerdict = judgeCopies(bySet.get(METADATA_REPLICA_SET) ?? [], {
     initial: metadataInitial(former),
     members: [],

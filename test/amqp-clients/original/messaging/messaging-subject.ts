@@ -73,7 +73,7 @@ class MessagingMatch implements Match<Operation> {
   /** Looks again after a new dead letter, because it may reach a queue that was inspected before its source. */
   #looker(): () => Promise<Pair<unknown>> {
     const { original, quire } = this.#sides;
-    const hasQuorumQueue = [...this.#model.queues.values()].some(({ isQuorum }) => isQuorum);
+    const hasQuorumQueue = this.#model.queues.values().some(({ isQuorum }) => isQuorum);
     let letterCount = 0;
     const look = async (): Promise<Pair<unknown>> => {
       if (hasQuorumQueue) await original.awaitQuorumLog();

@@ -7,8 +7,7 @@ test("a pass waits while the pace withholds its turn, and reports the bytes of e
   const cluster = await CompactedCluster.start();
   await cluster.write("a=1", "a=2");
   const { pace } = cluster.dataPlane;
-  let grant = (): void => undefined;
-  const granted = new Promise<void>((resolve) => (grant = resolve));
+  const { promise: granted, resolve: grant } = Promise.withResolvers<void>();
   const bytesByTurn = new Map<Turn | undefined, number>();
   let requests = 0;
   const pass = cluster.compact({

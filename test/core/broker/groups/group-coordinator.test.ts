@@ -177,7 +177,7 @@ test("of two brokers that both coordinate a group, one prevails, and the other s
   await made.clock.advance(300);
   const former = a.at;
   for (const [id, view] of made.views) if (id !== former) view.onPeerDown(node(former));
-  const other = [...made.views.keys()].find((id) => id !== former) ?? 0;
+  const other = made.views.keys().find((id) => id !== former) ?? 0;
   const b = new TestMember(made, "b");
   b.enter(other);
   await made.clock.advance(500);

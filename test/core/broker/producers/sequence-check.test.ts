@@ -288,8 +288,7 @@ class Model {
   readonly #log = new Map<string, Offset>();
 
   run({ kind, producer, count }: Step): void {
-    const state = this.#producers.get(producer) ?? { epoch: 0, next: 0, sent: [] };
-    this.#producers.set(producer, state);
+    const state = this.#producers.getOrInsertComputed(producer, () => ({ epoch: 0, next: 0, sent: [] }));
     if (kind === "commit") this.#commit(count);
     else if (kind === "failover") this.#failover();
     else if (kind === "snapshot") this.#snapshot();

@@ -136,7 +136,7 @@ test("no plan touches fixed partitions or unavailable brokers, exceeds a broker'
       for (const id of added(move)) room.set(id, (room.get(id) ?? 0) - bytes);
       if (goal.kind === "share") assert.ok(added(move).every((id) => goal.receivers.includes(id)));
     }
-    assert.ok([...room.values()].every((bytes) => bytes >= 0));
+    assert.ok(room.values().every((bytes) => bytes >= 0));
   };
   await fc.assert(fc.property(anyCluster, anyGoal, claim), { numRuns: 300 });
 });

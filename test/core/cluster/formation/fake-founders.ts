@@ -143,9 +143,7 @@ export class Founders {
   }
 
   get formed(): boolean {
-    return [...this.all.values()].every(
-      (founder) => founder.outcome !== undefined && !(founder.outcome instanceof Error),
-    );
+    return this.all.values().every((founder) => founder.outcome !== undefined && !(founder.outcome instanceof Error));
   }
 
   peersOf(dead: () => boolean): FormationPeers {
@@ -168,9 +166,10 @@ export class Founders {
         if (founding === undefined || !this.#hasController(founding))
           throw new QuireError("LEADER_UNKNOWN", "no controller");
         if (this.removed.has(info.incarnation)) throw new QuireError("BROKER_REMOVED", "removed");
-        const metadataReplicaId =
-          this.#registered.get(info.incarnation) ?? ((this.#registered.size + 101) as ReplicaId);
-        this.#registered.set(info.incarnation, metadataReplicaId);
+        const metadataReplicaId = this.#registered.getOrInsertComputed(
+          info.incarnation,
+          () => (this.#registered.size + 101) as ReplicaId,
+        );
         return { metadataReplicaId };
       },
     };

@@ -24,9 +24,11 @@ class Disk implements Databases {
 
   open = async (path: string): Promise<Database> => {
     // A new database can have a higher number than the one that it replaces.
-    const folder: Folder = this.folders.get(path) ?? { values: new Map(), openings: 100 * this.messages.length };
+    const folder: Folder = this.folders.getOrInsertComputed(path, () => ({
+      values: new Map(),
+      openings: 100 * this.messages.length,
+    }));
     folder.openings += 1;
-    this.folders.set(path, folder);
     return {
       get: async (key) => folder.values.get(key),
       batch: async (changes) => {

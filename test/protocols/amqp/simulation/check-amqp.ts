@@ -1,5 +1,4 @@
 /** Compares what AMQP clients have received with what they have sent. */
-import { groupBy } from "../../../../src/base/algorithms/group-by.ts";
 import { Violation } from "../../../simulation/checkers/violation.ts";
 import { type AmqpHistory, DEAD, type Delivery, type Publish, type Transaction } from "./amqp-history.ts";
 
@@ -65,8 +64,8 @@ class Index {
 
   constructor(history: AmqpHistory) {
     this.history = history;
-    this.byCopy = groupBy(history.deliveries, ({ queue, id }) => `${queue} ${id}`);
-    this.#byId = groupBy(history.deliveries, ({ id }) => id);
+    this.byCopy = Map.groupBy(history.deliveries, ({ queue, id }) => `${queue} ${id}`);
+    this.#byId = Map.groupBy(history.deliveries, ({ id }) => id);
     for (const id of this.#byId.keys()) this.#visible.add(history.publishes.get(id)?.transaction);
   }
 
@@ -181,7 +180,7 @@ function checkOrder(index: Index): void {
 
 function checkReplies(index: Index): void {
   const { sentReplies, receivedReplies, publishes } = index.history;
-  const sent = groupBy(sentReplies, ({ id }) => id);
+  const sent = Map.groupBy(sentReplies, ({ id }) => id);
   for (const { id, session } of receivedReplies) {
     if (sent.get(id)?.pop() === undefined || publishes.get(id)?.session !== session)
       throw index.violation(

@@ -1,4 +1,3 @@
-import { groupBy } from "../../../../src/base/algorithms/group-by.ts";
 import { KafkaAttribute, KafkaBatchAt, kafkaAttributesOf } from "../../../../src/base/records/kafka-batch.ts";
 import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.ts";
 import { FetchClient, type PartitionData } from "../../../../src/protocols/kafka/tools/wire-client/generated/fetch.ts";
@@ -107,7 +106,7 @@ export class Fetcher {
     const due = [...this.positions.values()].filter(
       ({ isFetching, buffered }) => !isFetching && (buffered === 0 || this.#options.readAhead === "all"),
     );
-    for (const [nodeId, some] of groupBy(due, (each) => each.follower ?? kafka.leaderOf(each.partition).leaderId))
+    for (const [nodeId, some] of Map.groupBy(due, (each) => each.follower ?? kafka.leaderOf(each.partition).leaderId))
       if (kafka.isOpen && nodeId >= 0 && !this.#busy.has(nodeId))
         void this.#fetch(nodeId, some).catch(kafka.life.stage.onViolation);
   }

@@ -31,9 +31,7 @@ const histories = new WeakMap<object, KafkaHistory>();
 
 /** Returns the history that all Kafka clients of a stage share. */
 export function historyOf(stage: object): KafkaHistory {
-  const history = histories.get(stage) ?? new KafkaHistory();
-  histories.set(stage, history);
-  return history;
+  return histories.getOrInsertComputed(stage, () => new KafkaHistory());
 }
 
 export class KafkaHistory {

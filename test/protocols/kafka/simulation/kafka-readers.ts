@@ -1,6 +1,5 @@
 /** Programs that read with Kafka consumers. */
 
-import { groupBy } from "../../../../src/base/algorithms/group-by.ts";
 import type { Stored } from "../../../simulation/checkers/ledger/key-ledger.ts";
 import type { Guarantee, Reading } from "../../../simulation/checkers/ledger/reading.ts";
 import type { Place, Sent } from "../../../simulation/checkers/ledger/sent.ts";
@@ -135,7 +134,7 @@ const copiesByLog = new WeakMap<readonly Stored[], ReadonlyMap<string, Stored[]>
 /** Whether a copy of a record lies before one of the places, or may do so. */
 function isBefore({ stored }: Stage, { value }: Sent, places: readonly Place[]): boolean {
   if (places.length === 0 || stored === undefined) return places.length > 0;
-  const copies = copiesByLog.get(stored) ?? groupBy(stored, (record) => record.value);
+  const copies = copiesByLog.get(stored) ?? Map.groupBy(stored, (record) => record.value);
   copiesByLog.set(stored, copies);
   return (copies.get(value) ?? []).some((copy) =>
     places.some(({ partition, offset }) => copy.partition === partition && copy.offset < offset),

@@ -1,5 +1,4 @@
 /** Programs that write with Kafka producers. These choose partitions by their own metadata, and know no fences. */
-import { groupBy } from "../../../../src/base/algorithms/group-by.ts";
 import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.ts";
 import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.ts";
 import { InitProducerIdClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/init-producer-id.ts";
@@ -26,7 +25,7 @@ const connect = (life: SocketRoleLife): SimKafka =>
 function draw({ life, partitions }: SimKafka, countMax: number, terms: Terms = {}): Map<number, Sent[]> {
   const begin = (): Sent => life.stage.ledger.begin(drawKey(life), "plain", { followsFences: false, ...terms });
   const all = Array.from({ length: 1 + life.random.below(countMax) }, begin);
-  return groupBy(all, ({ key }) => partitionOfKey(Buffer.from(key), partitions));
+  return Map.groupBy(all, ({ key }) => partitionOfKey(Buffer.from(key), partitions));
 }
 
 export async function produce(life: SocketRoleLife, { isIdempotent, packing, figure }: ProducerOptions): Promise<void> {

@@ -62,8 +62,12 @@ export class Sender {
   /** Resolves with undefined if the outcome is unknown. */
   send(partition: number, records: readonly Outgoing[]): Promise<Seen[] | undefined> {
     const { life, nowMs } = this.#kafka;
-    const lane = this.#lanes.get(partition) ?? { partition, queue: [], epoch: this.#epoch, sequence: 0 };
-    this.#lanes.set(partition, lane);
+    const lane = this.#lanes.getOrInsertComputed(partition, () => ({
+      partition,
+      queue: [],
+      epoch: this.#epoch,
+      sequence: 0,
+    }));
     const timestampMs = Math.floor(life.process.clock.wallMs());
     return new Promise((done) => {
       const length = lane.queue.push({ records, timestampMs, expiresMs: nowMs + DELIVERY_MS, done });

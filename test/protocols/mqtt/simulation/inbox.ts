@@ -63,7 +63,7 @@ export class Inbox {
     const known = this.#byId.get(packetId);
     if (known === undefined) {
       check(
-        retain || mayHaveCopies || [...this.#byId.values()].every((other) => other.payload !== payload),
+        retain || mayHaveCopies || this.#byId.values().every((other) => other.payload !== payload),
         "a repeated PUBLISH has the same packet id",
       );
       const received = { payload: retain ? `retained ${payload}` : payload, connection: this.#connection };

@@ -91,13 +91,12 @@ export class MessageLedger {
       grantedAt: NEVER,
       requests: 0,
     };
-    const subscription: Subscribed = this.#subscriptions.get(owner) ?? {
+    const subscription: Subscribed = this.#subscriptions.getOrInsertComputed(owner, () => ({
       ...fresh,
       live: new Set(),
       retained: new Map(),
-    };
+    }));
     subscription.requests += 1;
-    this.#subscriptions.set(owner, subscription);
     return subscription;
   }
 

@@ -273,9 +273,9 @@ test("many pages of chosen topics survive a prune, are verified, and return", as
     assert.ok(slices.mock.callCount() >= 2 * 4, "a quorum takes a step for each page, and two more");
     assert.deepEqual([await owedTo(mqtt, clients[3] as string), (await retainedIn(mqtt)).length], [["hello"], 3]);
   });
-  const file = [...filesOf(await to.manifest(kept[0] as string)).keys()].find((key) =>
-    key.startsWith("chunks/mqtt/"),
-  ) as string;
+  const file = filesOf(await to.manifest(kept[0] as string))
+    .keys()
+    .find((key) => key.startsWith("chunks/mqtt/")) as string;
   await to.store.put(file, Buffer.from("damaged"));
   assert.deepEqual((await verifyBackups(to, kept, () => {}))[0]?.problems, [
     { file, problem: "does not match its checksum" },

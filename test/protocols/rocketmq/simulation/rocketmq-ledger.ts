@@ -50,8 +50,7 @@ export class RocketmqLedger {
   /** A reader or a consumer has found the message at this partition and offset. */
   logged(sent: Sent, place: string): void {
     const { complain } = this.#options;
-    const first = this.#places.get(sent) ?? place;
-    this.#places.set(sent, first);
+    const first = this.#places.getOrInsert(sent, place);
     if (first !== place)
       complain("a message is in the log once", `${JSON.stringify(sent)} is at ${first} and ${place}`);
     if (sent.isHalf && sent.decision !== "commit")

@@ -42,9 +42,9 @@ const refusals = new Map<string, Promise<string | undefined>>();
 
 function refusalOf(args: readonly string[]): Promise<string | undefined> {
   const parse = async (): Promise<undefined> => void (await parseCommandLine(args))?.check();
-  const refusal = refusals.get(args.join("\0")) ?? parse().catch(({ message }: Error) => message.split("\n")[0]);
-  refusals.set(args.join("\0"), refusal);
-  return refusal;
+  return refusals.getOrInsertComputed(args.join("\0"), () =>
+    parse().catch(({ message }: Error) => message.split("\n")[0]),
+  );
 }
 
 const exampleValue = (command: Command | undefined, flag: string): string =>

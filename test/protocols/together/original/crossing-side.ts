@@ -123,9 +123,7 @@ export class CrossingSide implements AsyncDisposable {
     await this.#untilQueuesHave(`marker ${tag}`);
     await until(() => {
       const marked = this.#mqtt.observations.look().messages.filter((each) => each.tag === `marker ${tag}`);
-      return [...this.#devices.keys()].every(
-        (role) => marked.some(({ to }) => to === role) || !this.#mqtt.isOpen(role),
-      );
+      return this.#devices.keys().every((role) => marked.some(({ to }) => to === role) || !this.#mqtt.isOpen(role));
     }, "every device has the marker");
     await this.#mqtt.finishAcknowledgements();
   }
@@ -133,7 +131,7 @@ export class CrossingSide implements AsyncDisposable {
   #untilQueuesHave(tag: string): Promise<void> {
     const hasIt = ({ content }: Received): boolean => content?.body.toString("utf8", 0, tag.length) === tag;
     return until(
-      () => [...this.#queues.values()].every(({ received }) => received.some(hasIt)),
+      () => this.#queues.values().every(({ received }) => received.some(hasIt)),
       `every queue has the message "${tag}"`,
     );
   }

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import type { Report, Table } from "../../../../scripts/bench/profile/report.ts";
 
-const MAIN = fileURLToPath(new URL("../../../../scripts/bench/main.ts", import.meta.url));
+const MAIN = join(import.meta.dirname, "../../../../scripts/bench/main.ts");
 
 const stagesOf = (table: Table | undefined): string[] =>
   (table?.stages ?? []).filter(({ perByte = 0 }) => perByte > 0).map(({ stage }) => stage);

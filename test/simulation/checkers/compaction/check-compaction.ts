@@ -65,8 +65,7 @@ function offsetsByKey(records: readonly KeyedRecord[]): KeyOffsets {
   const offsets = new Map<string, number[]>();
   for (const [offset, { value, fate }] of records.entries()) {
     if (fate !== "committed") continue;
-    const known = offsets.get(keyOf(value)) ?? [];
-    offsets.set(keyOf(value), known);
+    const known = offsets.getOrInsert(keyOf(value), []);
     known.push(offset);
   }
   return offsets;

@@ -70,8 +70,7 @@ export class JobPromises {
   gotChildren(story: JobStory, children: readonly ChildJob[]): void {
     const invariant = "a parent gets the results that counted";
     const seen = JSON.stringify(children.map(({ state, result }) => [state, result]));
-    const first = this.#childrenSeen.get(story.job) ?? seen;
-    this.#childrenSeen.set(story.job, first);
+    const first = this.#childrenSeen.getOrInsert(story.job, seen);
     if (seen !== first) this.#fail(story, invariant, `${first}, like its first attempt`, seen);
     story.job.children.forEach((child, at) => {
       const { state, result } = children[at] ?? {};

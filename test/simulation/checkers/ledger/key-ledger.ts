@@ -107,7 +107,7 @@ export class KeyLedger implements SentRecords {
 
 function groupByValue(records: readonly Stored[]): Map<string, Stored[]> {
   const groups = new Map<string, Stored[]>();
-  for (const record of records) groups.set(record.value, [...(groups.get(record.value) ?? []), record]);
+  for (const record of records) groups.getOrInsert(record.value, []).push(record);
   return groups;
 }
 

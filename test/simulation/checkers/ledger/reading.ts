@@ -81,14 +81,13 @@ export class Reading {
   /** @param askedMs the earliest time at which a broker may have sent it. A record may expire on its way */
   start(value: string, askedMs = this.#records.now()): void {
     this.#records.log(() => `${this.name} gets ${value}`);
-    const start = this.started.get(value) ?? {
+    const start = this.started.getOrInsertComputed(value, () => ({
       event: this.#events++,
       atMs: this.#records.now(),
       askedMs: this.#guarantee.hasExpiry === true && this.#records.isTimeInDoubt() ? 0 : askedMs,
       count: 0,
-    };
+    }));
     start.count += 1;
-    this.started.set(value, start);
   }
 
   finish(value: string): void {
@@ -127,7 +126,7 @@ export class Reading {
         if (order === "key" || (later.place !== undefined && earlier.place?.partition === later.place.partition))
           this.#checkOrder(earlier, later);
     // A record behind an open transaction takes its place only when that ends, which the ledger cannot see.
-    const mayBeHidden = [...this.#records.byValue.values()].some(({ terms }) => terms.transaction !== undefined);
+    const mayBeHidden = this.#records.byValue.values().some(({ terms }) => terms.transaction !== undefined);
     if (hasDelays === true && lateMayOvertake !== true && !mayBeHidden)
       for (const all of this.#records.byKey.values()) this.#checkLateRecords(all);
   }

@@ -208,5 +208,5 @@ const sourceKey = (source: Position & { readonly group: string }): string =>
   `${describePosition(source)} in group ${source.group}`;
 
 function add<Item>(lists: Map<string, Item[]>, key: string, item: Item): void {
-  if (lists.get(key)?.push(item) === undefined) lists.set(key, [item]);
+  lists.getOrInsert(key, []).push(item);
 }

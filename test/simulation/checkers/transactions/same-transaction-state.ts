@@ -11,8 +11,7 @@ export class SameTransactionState {
 
   applied(index: number, state: PartitionState): Problem | undefined {
     const actual = digestOf(state);
-    const expected = this.#digests.get(index) ?? actual;
-    this.#digests.set(index, expected);
+    const expected = this.#digests.getOrInsert(index, actual);
     if (expected === actual) return undefined;
     return {
       invariant: "all replicas have the same state of transactions, also after restoring a snapshot",

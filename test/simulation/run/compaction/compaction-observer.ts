@@ -72,7 +72,7 @@ export class CompactionObserver {
   }
 
   get hasOpenTransaction(): boolean {
-    return [...this.#logs.values()].some(({ ledger }) => ledger.records.some(({ fate }) => fate === "open"));
+    return this.#logs.values().some(({ ledger }) => ledger.records.some(({ fate }) => fate === "open"));
   }
 
   get logs(): Map<number, KeyedRecord[]> {
@@ -140,8 +140,11 @@ export class CompactionObserver {
   }
 
   #applied(partition: number, { index, kind, batch, body, isTransactional }: Frame, state: PartitionState): void {
-    const log = this.#logs.get(partition) ?? { ledger: new RecordLedger(), appendedAt: [], index: 0 };
-    this.#logs.set(partition, log);
+    const log = this.#logs.getOrInsertComputed(partition, () => ({
+      ledger: new RecordLedger(),
+      appendedAt: [],
+      index: 0,
+    }));
     if (index <= log.index) return;
     log.index = index;
     const { ledger } = log;

@@ -176,13 +176,11 @@ export class JobsObserver {
   }
 
   #partitionOf(id: ReplicaSetId): ObservedPartition {
-    const partition = this.#partitions.get(id) ?? {
+    return this.#partitions.getOrInsertComputed(id, () => ({
       index: 0,
       sameState: new SameQueueState(),
       groups: new Map(),
       proposed: new Map(),
-    };
-    this.#partitions.set(id, partition);
-    return partition;
+    }));
   }
 }

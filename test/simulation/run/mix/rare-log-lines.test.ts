@@ -2,10 +2,9 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { RARE_LOG_LINES } from "./rare-log-lines.ts";
 
-const SRC = fileURLToPath(new URL("../../../../src", import.meta.url));
+const SRC = join(import.meta.dirname, "../../../../src");
 
 test("the brokers can still log each rare line", () => {
   const files = readdirSync(SRC, { recursive: true, encoding: "utf8" }).filter((path) => path.endsWith(".ts"));

@@ -91,10 +91,12 @@ function unrebuilt({ brokers, topics, balance }: MetadataSections, lost: NodeId)
   const racksOf = (nodeIds: readonly NodeId[]): number =>
     new Set(nodeIds.map((nodeId) => brokers.all.get(nodeId)?.rack || nodeId)).size;
   const hasSpare = (holders: readonly NodeId[]): boolean =>
-    [...brokers.all.keys()].some(
-      (spare) =>
-        !holders.includes(spare) && racksOf(holders.map((id) => (id === lost ? spare : id))) >= racksOf(holders),
-    );
+    brokers.all
+      .keys()
+      .some(
+        (spare) =>
+          !holders.includes(spare) && racksOf(holders.map((id) => (id === lost ? spare : id))) >= racksOf(holders),
+      );
   const missing = brokers.voters.includes(lost) && hasSpare(brokers.voters) ? ["its vote"] : [];
   for (const { name, assignments, writeQuorum, readQuorum } of topics.all.values()) {
     for (const { partition, replicaSetId, replicas, move } of assignments) {

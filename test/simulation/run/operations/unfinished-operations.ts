@@ -24,7 +24,7 @@ export function whyOperationsUnfinished(brokers: readonly SimBroker[]): string |
     if (state === "leaving") return `broker ${nodeId} is still leaving`;
   for (const { nodeId, isOff, replicas } of brokers) {
     if (isOff) continue;
-    if (![...metadata.brokers.all.keys()].some((member) => member === nodeId))
+    if (!metadata.brokers.all.keys().some((member) => member === nodeId))
       return `broker ${nodeId} runs and is no member`;
     const assigned = partitions.flatMap((partition) =>
       partition.replicas.filter((replica) => replica.nodeId === nodeId),

@@ -252,13 +252,13 @@ export class QueueObserver implements QueueFacts {
   }
 
   #find(name: string): PartitionObserver | undefined {
-    return [...this.#partitions.values()].find((partition) => partition.name === name);
+    return this.#partitions.values().find((partition) => partition.name === name);
   }
 
   #partitionOf(id: ReplicaSetId): PartitionObserver {
-    const partition =
-      this.#partitions.get(id) ?? new PartitionObserver(() => this.#options.names.get(id) ?? `replica set ${id}`, this);
-    this.#partitions.set(id, partition);
-    return partition;
+    return this.#partitions.getOrInsertComputed(
+      id,
+      () => new PartitionObserver(() => this.#options.names.get(id) ?? `replica set ${id}`, this),
+    );
   }
 }

@@ -39,7 +39,7 @@ export function auditor(stage: Stage): Cast {
     if (missing.length > 0) return;
     stage.stored = stored;
     // An attempt that its client has given up may still be on its way, and add a copy that the readers get.
-    while (life.isOn() && [...ledger.byValue.values()].some(({ terms }) => terms.mayRepeat === true)) {
+    while (life.isOn() && ledger.byValue.values().some(({ terms }) => terms.mayRepeat === true)) {
       await life.pause(1_000);
       const later = await readLogs(life, stage.grown).catch(ignoreRefusal);
       if (later !== undefined && ledger.missingIn(later).length === 0) stored = later;

@@ -142,9 +142,9 @@ export class TierObserver {
     if (this.#options.world.nowMs > (this.#deletedMs.get(topicId) ?? Number.POSITIVE_INFINITY) + COLLECT_AFTER_MS / 2)
       this.#overdue.add(key);
     const content = this.store.objects.get(key);
-    const observed = [...this.#partitions.values()].find(
-      ({ folder }) => folder === partitionFolder(topicId, Number(partition)),
-    );
+    const observed = this.#partitions
+      .values()
+      .find(({ folder }) => folder === partitionFolder(topicId, Number(partition)));
     if (content !== undefined) this.#written(key, crc32(content));
     else this.count(observed === undefined ? "deletions for deleted topics" : "deletions");
     if (observed !== undefined && (content === undefined || key.endsWith(".manifest")))
@@ -152,8 +152,7 @@ export class TierObserver {
   }
 
   #written(key: string, checksum: number): void {
-    const first = this.#checksums.get(key) ?? checksum;
-    this.#checksums.set(key, first);
+    const first = this.#checksums.getOrInsert(key, checksum);
     if (first !== checksum)
       this.#report(key, {
         invariant: "no key gets two contents",

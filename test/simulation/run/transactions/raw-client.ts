@@ -175,7 +175,7 @@ export class RawClient {
     const batches = new Map<string, Write[]>();
     for (const write of parts.flatMap(({ writes }) => writes)) {
       const key = `${write.topic}/${write.partition}`;
-      batches.set(key, [...(batches.get(key) ?? []), write]);
+      batches.getOrInsert(key, []).push(write);
     }
     const appends = [...batches.values()].map((writes) => async () => {
       const { topic, partition } = writes[0] as Write;

@@ -130,8 +130,6 @@ export class TransactionObserver {
   }
 
   #partitionOf(id: ReplicaSetId): ObservedPartition {
-    const partition = this.#partitions.get(id) ?? new ObservedPartition();
-    this.#partitions.set(id, partition);
-    return partition;
+    return this.#partitions.getOrInsertComputed(id, () => new ObservedPartition());
   }
 }

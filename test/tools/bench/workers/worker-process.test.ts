@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { QuireError } from "../../../../src/base/errors.ts";
 import { notifyParent, serveParent, WorkerProcess } from "../../../../src/tools/bench/workers/worker-process.ts";
 
 /** This file is also the program of the workers, which get an argument. */
-const PROGRAM = fileURLToPath(import.meta.url);
+const PROGRAM = import.meta.filename;
 const IS_WORKER = process.argv[2] === "worker";
 
 interface Calls {

@@ -21,7 +21,7 @@ export function hasJobDetails({ state, services }: LedQueuePartition): boolean {
   const nowMs = services.nowMs();
   const hasTimes = (group: GroupState): boolean =>
     movedTimes(group, state.marks, nowMs).size + countPostponements(postponementsOf(group, nowMs)) > 0;
-  return [...state.groups.values()].some((group) => (group.finished?.keeping.ms ?? 0) > 0 || hasTimes(group));
+  return state.groups.values().some((group) => (group.finished?.keeping.ms ?? 0) > 0 || hasTimes(group));
 }
 
 /**
@@ -107,8 +107,7 @@ function nextOfGroup(
   const { rows, next } = group.finished?.export(position) ?? { rows: Buffer.alloc(0), next: position };
   const page = new FinishedPage(rows);
   const length = page.rows().find((row) => page.offsetAt(row) >= cursor.endOffset) ?? rows.length;
-  const jobs = movedByGroup.get(group) ?? new MovedJobs();
-  movedByGroup.set(group, jobs);
+  const jobs = movedByGroup.getOrInsertComputed(group, () => new MovedJobs());
   jobs.update(group, movedTimes(group, state.marks, services.nowMs()), postponementsOf(group, services.nowMs()));
   const { stamp, ...changes } = jobs.after(knownStamp, cursor.endOffset);
   cursor.groups.set(id, [next - rows.length + length, stamp]);

@@ -1,4 +1,3 @@
-import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import { QuireError } from "../../../../base/errors.ts";
 import { queueLimits } from "../../../../base/limits.ts";
 import { finePriorityOf } from "../../../../base/queues/fine-priority.ts";
@@ -137,7 +136,7 @@ async function importPostponements(
   }
   if (jobs.length > 0) await writer.write({ kind: "follow-attempts", group: info.id, jobs });
   for (const { offset } of jobs) counter.recount(offset);
-  const pauses = [...groupBy(hasTenantLimits(info.settings) ? postponed.pauses : [], ([, untilMs]) => untilMs)];
+  const pauses = [...Map.groupBy(hasTenantLimits(info.settings) ? postponed.pauses : [], ([, untilMs]) => untilMs)];
   await Promise.all(
     pauses.map(([untilMs, all]) =>
       writer.write({ kind: "pause-tenants", group: info.id, tenants: all.map(([tenant]) => tenant), untilMs }),

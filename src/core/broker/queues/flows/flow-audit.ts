@@ -72,8 +72,7 @@ export class FlowAudit {
       job.link.children.forEach((child, position) => {
         if (verdictOf(child, job.childEnds[position]) === "passed") return;
         const key = `${child.topic}/${child.partition}`;
-        if (byPartition.get(key)?.push({ job, position, child }) === undefined)
-          byPartition.set(key, [{ job, position, child }]);
+        byPartition.getOrInsert(key, []).push({ job, position, child });
       });
     }
     const answered = new Set(parents);

@@ -82,7 +82,7 @@ export class AncestorIds {
     if (answer.remaining !== undefined) this.#remaining.set(partition, new Set(answer.remaining));
     for (const [at, [jobId]] of ids.entries()) {
       const described = answer.ids[at];
-      if (described != null) inherited.set(jobId, [...(inherited.get(jobId) ?? []), { ...described, partition }]);
+      if (described != null) inherited.getOrInsert(jobId, []).push({ ...described, partition });
     }
   }
 

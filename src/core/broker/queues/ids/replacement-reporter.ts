@@ -36,9 +36,7 @@ export class ReplacementReporter {
   /** Whether an applied and committed record replaces this job of an ancestor, as far as this leader has seen. */
   hasReplaced(ancestor: number, offset: number): boolean {
     if (this.#reported.get(ancestor)?.has(offset) === true) return true;
-    return [...this.#partition.state.idEffects.owed.values()].some((places) =>
-      offsetsIn(places, ancestor).includes(offset),
-    );
+    return this.#partition.state.idEffects.owed.values().some((places) => offsetsIn(places, ancestor).includes(offset));
   }
 
   /** Resolves when the records before `end` owe nothing. @throws QuireError WRITE_OUTCOME_UNKNOWN */
@@ -103,9 +101,8 @@ export class ReplacementReporter {
       if (offsets.length === 0) continue;
       if (fence === null) throw new QuireError("NOT_READY", `the fence of partition ${partition} is not recorded yet`);
       await services.queueCluster().askRelative({ kind: "replace", topic, topicId: info.topicId, partition, offsets });
-      const reported = this.#reported.get(partition) ?? new OffsetSet();
+      const reported = this.#reported.getOrInsertComputed(partition, () => new OffsetSet());
       for (const offset of offsets) reported.add(offset);
-      this.#reported.set(partition, reported);
     }
     await writer.write({ kind: "replaced-inherited", offsets: records });
   }

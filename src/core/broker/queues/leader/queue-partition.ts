@@ -285,9 +285,7 @@ export class QueuePartition implements LedQueuePartition {
   }
 
   #abandonmentOf(dispatcher: Dispatcher): Abandonment {
-    const abandonment = this.#abandonments.get(dispatcher) ?? new Abandonment(dispatcher);
-    this.#abandonments.set(dispatcher, abandonment);
-    return abandonment;
+    return this.#abandonments.getOrInsertComputed(dispatcher, () => new Abandonment(dispatcher));
   }
 
   #reconcileSchedules(): void {

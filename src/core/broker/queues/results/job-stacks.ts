@@ -40,8 +40,7 @@ export class JobStacks {
   set(offset: number, text: string | undefined): void {
     this.#delete(offset);
     if (text === undefined) return;
-    const stack = this.#byText.get(text) ?? { text, jobs: 0 };
-    this.#byText.set(text, stack);
+    const stack = this.#byText.getOrInsertComputed(text, () => ({ text, jobs: 0 }));
     this.#byOffset.set(offset, stack);
     this.#bytes += JOB_BYTES + (stack.jobs++ === 0 ? Buffer.byteLength(text) : 0);
     if (this.#bytes <= resultLimits.stacksBytes) return;

@@ -75,7 +75,7 @@ export class ResultKeeper {
     this.#waiters ??= new Map();
     this.#waits += offsets.length;
     for (const offset of offsets) {
-      this.#waiters.set(offset, (this.#waiters.get(offset) ?? new Set<JobWaiter>()).add(waiter));
+      this.#waiters.getOrInsertComputed(offset, () => new Set<JobWaiter>()).add(waiter);
       if (!this.#state.isUnfinished(offset)) this.finished(offset);
     }
     // The success of a job may be lingering.

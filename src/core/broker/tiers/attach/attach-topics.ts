@@ -86,9 +86,9 @@ async function attach(services: OwnerServices, claimant: Claimant, request: Atta
       async (at) => [at, await newestManifest(store, partitionFolder(topicId, at))] as const,
     ),
   );
-  const isContinued = [...found.values()].some(
-    ({ intact }) => intact !== undefined && isOfSuccessor(intact.named, services),
-  );
+  const isContinued = found
+    .values()
+    .some(({ intact }) => intact !== undefined && isOfSuccessor(intact.named, services));
   // The plan of a takeover fails like the takeover itself.
   if (wasPresent && !readOnly && isContinued) await refuseOutdatedTopics(services);
   const { growths, ...stored } = newestTopic(topicId, [...found.values()]);

@@ -74,7 +74,7 @@ export async function listPublished(store: Store, onlyTopicId?: string): Promise
   });
   const topics = new Map<string, Set<number>>();
   for (const { topicId, partition } of found.sort((a, b) => b.generation - a.generation))
-    topics.set(topicId, (topics.get(topicId) ?? new Set<number>()).add(partition));
+    topics.getOrInsertComputed(topicId, () => new Set<number>()).add(partition);
   for (const topicId of await namesIn(store, DELETED_FOLDER)) topics.delete(topicId);
   return topics;
 }

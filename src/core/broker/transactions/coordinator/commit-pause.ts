@@ -23,10 +23,7 @@ export class CommitPause {
   /** Does not extend a pause that has begun, so no commit waits longer than the longest pause. */
   begin(pauseMs: number): void {
     if (this.#current !== undefined) return;
-    let release = (): void => {};
-    const ended = new Promise<void>((resolve) => {
-      release = resolve;
-    });
+    const { promise: ended, resolve: release } = Promise.withResolvers<void>();
     const entry = { expire: () => this.end() };
     const slot = this.#deadlines.add(entry, pauseMs);
     const end = (): void => {

@@ -65,8 +65,7 @@ export const levelCalls = {
   /** Begins or continues a scan. Returns no entries at its end. */
   async scan(id: number, prefix: string): Promise<ScannedEntries> {
     const options = { gte: prefix, lt: `${prefix}${END}`, highWaterMarkBytes: SCAN_BYTES };
-    const scan = scans.get(id) ?? level.iterator(options);
-    scans.set(id, scan);
+    const scan = scans.getOrInsertComputed(id, () => level.iterator(options));
     const entries = await scan.nextv(SCAN_ENTRIES);
     const values = entries.map(([, value]) => value);
     return {

@@ -174,8 +174,7 @@ export class PublishBatcher {
   }
 
   #park(queue: Target, copy: Copy, error: QuireError, call: SessionCall): void {
-    const parked = this.#parked.get(queue) ?? { copies: [], error };
-    this.#parked.set(queue, parked);
+    const parked = this.#parked.getOrInsertComputed(queue, () => ({ copies: [], error }));
     parked.copies.push(copy);
     for (const later of this.#batches.get(queue) ?? []) parked.copies.push(later);
     this.#batches.delete(queue);

@@ -31,8 +31,7 @@ export class Transaction {
     this.#wasBehind ||= routed.wasBehind === true || !this.#port.routing.amqp.topology.isCurrent;
     if (queues.length === 0) this.#returns.push(message);
     for (const queue of queues) {
-      const copies = this.#copies.get(queue) ?? [];
-      this.#copies.set(queue, copies);
+      const copies = this.#copies.getOrInsert(queue, []);
       copies.push(copyFor(routed, queue));
     }
   }

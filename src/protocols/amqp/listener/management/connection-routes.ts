@@ -2,7 +2,6 @@
 
 import { onQueue } from "../../../../base/access/scoped-rule-names.ts";
 import { splitAddress } from "../../../../base/address.ts";
-import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import type {
   ConnectionDescription,
   ConnectionSelection,
@@ -116,7 +115,7 @@ async function described(request: ApiRequest, connections: readonly ConnectionDe
       });
     }
   };
-  await Promise.all([...groupBy(connections, ({ nodeId }) => nodeId as NodeId)].map(describeAt));
+  await Promise.all([...Map.groupBy(connections, ({ nodeId }) => nodeId as NodeId)].map(describeAt));
   return await mapInTurns(lane, connections, (each) => connectionJson(each, details.get(each.id)));
 }
 

@@ -107,7 +107,7 @@ export class LocalExchange implements JoinedExchange {
     const common: Copy = { message, delayMs: 0, record, position: outcomes.length };
     for (const queue of queues) {
       const copy = routed.delayed.has(queue) ? { ...common, ...copyFor(routed, queue), record: undefined } : common;
-      if (copies.get(queue)?.push(copy) === undefined) copies.set(queue, [copy]);
+      copies.getOrInsert(queue, []).push(copy);
     }
     return undefined;
   }

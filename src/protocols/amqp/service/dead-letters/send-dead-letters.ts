@@ -123,8 +123,7 @@ function* routeLetters(
       if (at > amqpLimits.routedCopiesPerStep) yield;
       routed.add(position);
       if (letter.reached?.has(target) === true) continue;
-      const own = copies.get(target) ?? [];
-      copies.set(target, own);
+      const own = copies.getOrInsert(target, []);
       own.push({ letter, position, record, ...copyFor({ message, delayed }, target) });
     }
   }

@@ -5,7 +5,6 @@
 
 import type { Permission } from "../../../../base/access/access.ts";
 import { isRuleName } from "../../../../base/access/rule-names.ts";
-import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import { accessLimits } from "../../../../base/limits.ts";
 import { shown } from "../../../../base/shown.ts";
 import { neverHadPassword } from "../../../../core/cluster/access-info.ts";
@@ -66,7 +65,7 @@ function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
 }
 
 export const tagSteps = (importing: Importing): Step[] => {
-  const permissions = groupBy(importing.file.permissions, ({ user }) => user);
+  const permissions = Map.groupBy(importing.file.permissions, ({ user }) => user);
   return importing.file.users.flatMap(({ name: user, tags }) =>
     tags.map((tag) => ({
       kind: "tag",
@@ -128,7 +127,7 @@ function decideTopicPermission(importing: Importing, given: TopicPermission): De
 }
 
 export const permissionSteps = (importing: Importing): Step[] => {
-  const restricted = groupBy(importing.file.topic_permissions, ({ vhost, user }) => JSON.stringify([vhost, user]));
+  const restricted = Map.groupBy(importing.file.topic_permissions, ({ vhost, user }) => JSON.stringify([vhost, user]));
   return importing.file.permissions.map((permission) => {
     const { vhost, user } = permission;
     const topics = restricted.get(JSON.stringify([vhost, user])) ?? [];

@@ -192,9 +192,7 @@ async function readNumbers(
 }
 
 function groupsById({ snapshot }: ClusterNumbers): ReadonlyMap<number, GroupNumbers> {
-  const index = indexes.get(snapshot) ?? new Map(snapshot.queues.map((group) => [group.info.id, group]));
-  indexes.set(snapshot, index);
-  return index;
+  return indexes.getOrInsertComputed(snapshot, () => new Map(snapshot.queues.map((group) => [group.info.id, group])));
 }
 
 const clusterNumbers = ({ clock }: AmqpRouting, statistics: QueueStatistics): Promise<ClusterNumbers | undefined> =>

@@ -263,5 +263,6 @@ function expressionOf(rules: readonly AccessRule[], operations: readonly Operati
 
 function alternativeOf(ruleName: string): string {
   const stem = ruleName.replace(/\*$/, "").replace(/%[0-7][0-9A-F]/g, decodeURIComponent);
+  // People read the result, and `RegExp.escape` would write the first letter as a hexadecimal code.
   return stem.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&") + (ruleName.endsWith("*") ? ".*" : "");
 }

@@ -40,9 +40,7 @@ export function byLease(
   grouped = new Map<HeldLease, number[]>(),
 ): Map<HeldLease, number[]> {
   for (const { lease, offset } of deliveries as readonly StoredDelivery[]) {
-    const offsets = grouped.get(lease);
-    if (offsets === undefined) grouped.set(lease, [offset]);
-    else offsets.push(offset);
+    grouped.getOrInsert(lease, []).push(offset);
   }
   return grouped;
 }

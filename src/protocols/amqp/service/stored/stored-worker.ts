@@ -225,8 +225,7 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
    */
   #collect(disposition: Disposition): UnsentResults {
     const { clock } = this.#queue.routing;
-    let resolve: UnsentResults["resolve"] = () => {};
-    const answered = new Promise<void>((given) => (resolve = given));
+    const { promise: answered, resolve } = Promise.withResolvers<void>();
     const unsent: UnsentResults = { offsets: new Map(), answered, resolve };
     this.#unsent.set(disposition, unsent);
     void this.#queue.track(answered, disposition === "requeue" || disposition === "release", this);

@@ -198,8 +198,8 @@ export class OwnQueues {
     this.#bindings += 1;
     const note = bindingNote(own, binding, true);
     this.followers.tell(note);
-    const siblings = this.#bindingsByExchange.get(binding.exchangeId) ?? new Map<ExchangeBinding, OwnQueue>();
-    this.#bindingsByExchange.set(binding.exchangeId, siblings.set(own.bindings.add(unpack(note.binding)), own));
+    const siblings = this.#bindingsByExchange.getOrInsertComputed(binding.exchangeId, () => new Map());
+    siblings.set(own.bindings.add(unpack(note.binding)), own);
   }
 
   #unbind(own: OwnQueue, like: ExchangeBinding): Promise<void> | undefined {

@@ -32,8 +32,7 @@ export class TopicTrie<Value> {
     let node = this.#root;
     for (const word of wordsOf(pattern)) {
       node.children ??= new Map();
-      const child = node.children.get(word) ?? new Node(node, word);
-      node.children.set(word, child);
+      const child = node.children.getOrInsertComputed(word, () => new Node(node, word));
       node = child;
     }
     node.values ??= new Set();

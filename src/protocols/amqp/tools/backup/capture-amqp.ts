@@ -4,7 +4,6 @@
  */
 
 import { authorshipIn } from "../../../../base/access/authors.ts";
-import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import type { CapturedPart, PartRun } from "../../../../tools/backup/backup-part.ts";
 import type { CapturedTopic } from "../../../../tools/backup/capture.ts";
 import type { TopicBackup } from "../../../../tools/backup/manifest.ts";
@@ -19,10 +18,10 @@ export async function captureAmqp(
   topics: readonly CapturedTopic[],
 ): Promise<CapturedPart | undefined> {
   const lists = await quire.amqp().storedObjects({ withAuthors: true });
-  const bindings = groupBy(lists.binding, ({ vhost, destination: name, destinationType }) =>
+  const bindings = Map.groupBy(lists.binding, ({ vhost, destination: name, destinationType }) =>
     destinationType === "queue" ? keyOfName({ vhost, name }) : "",
   );
-  const byTopic = groupBy(lists.queue, ({ topic }) => topic);
+  const byTopic = Map.groupBy(lists.queue, ({ topic }) => topic);
   const queues = new Map<string, AmqpQueueBackup[]>();
   const warnings: string[] = [];
   for (const { description, queues: groups } of topics) {

@@ -20,8 +20,7 @@ export function namedPartitions(
 export function byTopic<Item extends { readonly topic: string }>(
   items: readonly Item[],
 ): { readonly name: string; readonly partitions: Item[] }[] {
-  const topics = new Map<string, Item[]>();
-  for (const item of items) if (topics.get(item.topic)?.push(item) === undefined) topics.set(item.topic, [item]);
+  const topics = Map.groupBy(items, ({ topic }) => topic);
   return [...topics].map(([name, partitions]) => ({ name, partitions }));
 }
 

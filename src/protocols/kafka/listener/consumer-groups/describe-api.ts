@@ -30,7 +30,7 @@ export async function describeGroup({ dataPlane }: Routing, groupId: string, cal
       errorMessage: "no group of the consumer protocol has this id",
     };
   const { group, state } = membership;
-  if (![...group.topics.keys()].every((name) => maySee(call, "topic", name)))
+  if (!group.topics.keys().every((name) => maySee(call, "topic", name)))
     return {
       groupId,
       errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,

@@ -303,14 +303,12 @@ export class FetchHandler {
   }
 
   #consumerOf({ connection }: KafkaCall): Consumer {
-    const consumer = this.#consumers.get(connection) ?? {
+    return this.#consumers.getOrInsertComputed(connection, () => ({
       fetcher: this.#edge.routing.dataPlane.multiFetcher(),
       bytesPerRecord: 1,
       growth: 1,
       old: new OldConsumer(),
-    };
-    this.#consumers.set(connection, consumer);
-    return consumer;
+    }));
   }
 }
 

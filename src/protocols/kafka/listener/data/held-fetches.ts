@@ -7,7 +7,6 @@
  */
 
 import { hostOf } from "../../../../base/address.ts";
-import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import { QuireError } from "../../../../base/errors.ts";
 import type { ReplicaSetId } from "../../../../base/ids.ts";
 import { ancestorsOf } from "../../../../base/topics/growth.ts";
@@ -121,7 +120,7 @@ export class HeldFetches {
     const children = all.map(({ target: { topic, partition } }) => ({ topic, partition }));
     const { claims, isComplete } = await fetchCalls.findClaims(clientId, children);
     const nowMs = clock.monotonicMs();
-    const byChild = groupBy(claims, partitionKey);
+    const byChild = Map.groupBy(claims, partitionKey);
     for (const held of all) {
       const ofChild = byChild.get(partitionKey(held.target)) ?? [];
       const likeliest = preferring(

@@ -81,11 +81,7 @@ export class ProduceHandler {
   }
 
   #waitlistOf({ connection }: KafkaCall): Waitlist {
-    const known = this.#waitlists.get(connection);
-    if (known !== undefined) return known;
-    const waitlist = { length: 0, last: Promise.resolve() };
-    this.#waitlists.set(connection, waitlist);
-    return waitlist;
+    return this.#waitlists.getOrInsertComputed(connection, () => ({ length: 0, last: Promise.resolve() }));
   }
 
   /**

@@ -1,4 +1,3 @@
-import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import { type CallContext, countdown, maySee } from "../../../../base/call-context.ts";
 import { QuireError } from "../../../../base/errors.ts";
 import { filterInTurns } from "../../../../base/scheduler/long-lists.ts";
@@ -150,7 +149,7 @@ export class NativeGroups {
     const { queues } = this.#routing;
     if (queues.view.version !== this.#queues.version) {
       const shown = queues.view.groups().filter(({ amqp }) => amqp === undefined);
-      this.#queues = { version: queues.view.version, byName: groupBy(shown, ({ name }) => name) };
+      this.#queues = { version: queues.view.version, byName: Map.groupBy(shown, ({ name }) => name) };
     }
     return this.#queues.byName;
   }

@@ -1,6 +1,5 @@
 /** Describes the members of Quire's own groups like Kafka consumers. */
 import { hostOf } from "../../../../base/address.ts";
-import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import { type CallContext, maySee } from "../../../../base/call-context.ts";
 import type { GroupInfo } from "../../../../core/cluster/group-info.ts";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
@@ -22,7 +21,7 @@ export async function describeConsumers(
   const hosts = new Map(members.map(({ memberId, address }) => [memberId, address && `/${hostOf(address)}`]));
   const isVisible = (topic: string): boolean => maySee(call, "topic", topic);
   const partitions = partitionsOf(routing, group, undefined, firstPlace).filter(({ topic }) => isVisible(topic));
-  const owned = groupBy(partitions, ({ id }) => group.owners.get(id)?.memberId);
+  const owned = Map.groupBy(partitions, ({ id }) => group.owners.get(id)?.memberId);
   return [...group.members.values()].map(({ memberId, instanceId, clientId, topics }) => ({
     memberId,
     groupInstanceId: instanceId || null,
@@ -46,7 +45,7 @@ export async function describeWorkers(
   const workers = queues.flatMap(({ topic }, at) =>
     (reports[at]?.workers ?? []).map((worker) => ({ ...worker, topic })),
   );
-  return [...groupBy(workers, ({ id }) => id)].map(([memberId, uses]) => ({
+  return [...Map.groupBy(workers, ({ id }) => id)].map(([memberId, uses]) => ({
     memberId,
     clientId: uses[0]?.description,
     memberMetadata: subscription(uses.map(({ topic }) => topic)),
@@ -58,7 +57,7 @@ const subscription = (topics: readonly string[]): Buffer =>
   consumerBytes(topics, (writer, topic) => writer.string(topic));
 
 const assignment = (partitions: readonly TopicPartition[]): Buffer =>
-  consumerBytes([...groupBy(partitions, ({ topic }) => topic)], (writer, [topic, owned]) => {
+  consumerBytes([...Map.groupBy(partitions, ({ topic }) => topic)], (writer, [topic, owned]) => {
     writer.string(topic);
     writer.array(owned, ({ partition }) => writer.int32(partition));
   });

@@ -52,11 +52,9 @@ export class ApiTable {
         `${name} has version ${apiVersion}; set the client to a Kafka that has versions ${minVersion} to ${maxVersion}`,
       );
     }
-    let requests = this.#requests.get(apiKey);
-    if (requests === undefined) {
-      requests = metricsOf(this.#metrics, kafkaMetrics).counter("quire_kafka_requests_total", { api: name });
-      this.#requests.set(apiKey, requests);
-    }
+    const requests = this.#requests.getOrInsertComputed(apiKey, () =>
+      metricsOf(this.#metrics, kafkaMetrics).counter("quire_kafka_requests_total", { api: name }),
+    );
     requests.add();
     return this.#apis.get(apiKey);
   }

@@ -25,8 +25,8 @@ export class ShareAnswers {
   readonly #topics = new Map<string, Map<number, PartitionData>>();
 
   add({ topicId, partition }: SharePartition, fields: PartitionData): void {
-    const partitions = this.#topics.get(topicId) ?? new Map<number, PartitionData>();
-    this.#topics.set(topicId, partitions.set(partition, { ...partitions.get(partition), ...fields }));
+    const partitions = this.#topics.getOrInsertComputed(topicId, () => new Map());
+    partitions.set(partition, { ...partitions.get(partition), ...fields });
   }
 
   /** Names the leader of each partition that has moved, which saves the client a Metadata request. */

@@ -167,9 +167,8 @@ export class ShareFetchHandler {
       try {
         const queue = byTopic.get(topicId)?.queue ?? queues.queue((await this.#groupOf(exchange, topicId)).id);
         queues.dispatcher(queue.info.id, partition);
-        const source: Source = byTopic.get(topicId) ?? { topicId, queue, partitions: [] };
+        const source: Source = byTopic.getOrInsertComputed(topicId, () => ({ topicId, queue, partitions: [] }));
         source.partitions.push(partition);
-        byTopic.set(topicId, source);
       } catch (thrown) {
         answers.add({ topicId, partition }, partitionOutcome(thrown));
       }
@@ -191,9 +190,7 @@ export class ShareFetchHandler {
       call.subscriptions?.touch(queueSubscription(group));
       return group;
     };
-    const group = groups.get(topicId) ?? lookUp();
-    groups.set(topicId, group);
-    return group;
+    return groups.getOrInsertComputed(topicId, lookUp);
   }
 
   get #topicsById(): Pick<ReadonlyMap<string, TopicInfo>, "get"> {

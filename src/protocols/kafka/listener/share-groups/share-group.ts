@@ -1,6 +1,5 @@
 /** Maps a share group to queue groups, and its members to workers. */
 
-import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import { QuireError } from "../../../../base/errors.ts";
 import { checkQueueGroupName } from "../../../../base/names.ts";
 import type { ShareSettings } from "../../../../base/queues/share-settings.ts";
@@ -26,7 +25,7 @@ export function queueGroupsOf({ queues: { view } }: Routing, name: string): read
   let index = indexes.get(view);
   if (index?.version !== view.version) {
     const groups = view.groups().filter(({ amqp }) => amqp === undefined);
-    index = { version: view.version, byName: groupBy(groups, (group) => group.name) };
+    index = { version: view.version, byName: Map.groupBy(groups, (group) => group.name) };
     indexes.set(view, index);
   }
   return index.byName.get(name) ?? [];

@@ -44,8 +44,7 @@ export class ShareMembers {
   /** @throws QuireError if this broker does not coordinate the group */
   static at(routing: Routing, group: string): ShareMembers {
     const coordinator = coordinatorOf(routing, group);
-    const members = ShareMembers.#byCoordinator.get(coordinator) ?? new ShareMembers(routing.clock);
-    ShareMembers.#byCoordinator.set(coordinator, members);
+    const members = ShareMembers.#byCoordinator.getOrInsertComputed(coordinator, () => new ShareMembers(routing.clock));
     members.#sweep();
     return members;
   }

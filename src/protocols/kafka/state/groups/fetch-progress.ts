@@ -133,8 +133,7 @@ export class FetchProgress {
       return false;
     }
     const nowMs = clock.monotonicMs();
-    const unknownSinceMs = this.#unknownSinceMs.get(id) ?? nowMs;
-    this.#unknownSinceMs.set(id, unknownSinceMs);
+    const unknownSinceMs = this.#unknownSinceMs.getOrInsert(id, nowMs);
     return nowMs - Math.max(unknownSinceMs, sinceMs) >= UNKNOWN_MS_MAX;
   }
 }

@@ -1,5 +1,4 @@
 import type { AccessRule } from "../../../../base/access/access.ts";
-import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import type { SourceRules } from "../../../../tools/mirror/mirror-source.ts";
 import { type Acl, AclProblem, PermissionType, partsOf, ruleOf } from "../../model/acl.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -35,7 +34,7 @@ export function rulesOfAcls(acls: readonly Acl[]): SourceRules {
   const held = new Set(failed.flatMap(({ acl }) => (isDenial(acl) ? acl.principal : [])));
   const isHeld = (acl: Acl): boolean =>
     !isDenial(acl) && (held.has(acl.principal) || held.has("User:*") || (acl.principal === "User:*" && held.size > 0));
-  const byReason = groupBy(failed, ({ acl, why }) => `an ACL of ${acl.principal}: ${why}`);
+  const byReason = Map.groupBy(failed, ({ acl, why }) => `an ACL of ${acl.principal}: ${why}`);
   return {
     rules: joined(translated.flatMap(({ acl, rule }) => (rule instanceof AclProblem || isHeld(acl) ? [] : rule))),
     leftOut: [

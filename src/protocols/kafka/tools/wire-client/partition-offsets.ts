@@ -34,7 +34,7 @@ export class PartitionOffsets {
   get(kind: OffsetKind, { topic, partition }: KafkaPartition): Promise<number> {
     return this.#cluster.retrying(async () => {
       const { partitions, answers } = this.#round(this.#cluster.leaderOf({ topic, partition }), kind);
-      partitions.set(topic, (partitions.get(topic) ?? new Set<number>()).add(partition));
+      partitions.getOrInsertComputed(topic, () => new Set<number>()).add(partition);
       return succeeded(
         `asking for the ${kind} offset of ${topic}/${partition}`,
         (await answers).get(`${topic}/${partition}`),

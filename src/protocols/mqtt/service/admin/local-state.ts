@@ -176,9 +176,10 @@ export class LocalState {
   }
 
   #censusOf(tables: Tables): Census {
-    const census = this.#stored.get(tables) ?? new Census(this.#routing.clock, this.#lane, () => subscribersOf(tables));
-    this.#stored.set(tables, census);
-    return census;
+    return this.#stored.getOrInsertComputed(
+      tables,
+      () => new Census(this.#routing.clock, this.#lane, () => subscribersOf(tables)),
+    );
   }
 }
 

@@ -81,8 +81,7 @@ export class Hosts {
   isOpen(connection: ConnectionId): Promise<boolean> {
     const known = this.#probes.get(keyOf(connection));
     if (known !== undefined) return known.outcome;
-    let resolve: Probe["resolve"] = () => {};
-    const outcome = new Promise<boolean>((given) => (resolve = given));
+    const { promise: outcome, resolve } = Promise.withResolvers<boolean>();
     this.#probes.set(keyOf(connection), { connection, outcome, resolve });
     this.#probe(connection);
     return outcome;

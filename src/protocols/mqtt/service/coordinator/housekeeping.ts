@@ -1,4 +1,3 @@
-import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import type { ReplicaSetId } from "../../../../base/ids.ts";
 import type { Lane } from "../../../../base/scheduler/scheduler.ts";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.ts";
@@ -74,7 +73,7 @@ export class Housekeeping {
       else members.push(next.value);
     }
     const asked = Array.from(
-      groupBy(members, ({ clientId }) => coordinatorOf(routing.view, clientId)),
+      Map.groupBy(members, ({ clientId }) => coordinatorOf(routing.view, clientId)),
       async ([coordinator, some]) => {
         for (const member of await routing.mqtt.coordinators.askEnded(coordinator, some))
           writer.write({ kind: "expel", ...member });

@@ -72,8 +72,7 @@ export class OutboxRelay {
       const source = mqtt.mappings.targetOf(parcel.name, Buffer.from(parcel.name))?.id;
       if (source === undefined || parcel.caller !== undefined) break;
       if (this.#waitlists.has(source)) continue;
-      const batch = early.get(source) ?? { receives: [], room: this.#batchChars(source) };
-      early.set(source, batch);
+      const batch = early.getOrInsertComputed(source, () => ({ receives: [], room: this.#batchChars(source) }));
       batch.room -= parcel.record.length;
       if (batch.room >= 0) batch.receives.push(at);
     }

@@ -2,7 +2,6 @@ import { implied, type Permission } from "../../../../base/access/access.ts";
 import type { Author } from "../../../../base/access/authors.ts";
 import { countdown } from "../../../../base/call-context.ts";
 import type { QuireError } from "../../../../base/errors.ts";
-import { withAnySignal } from "../../../../base/waiting.ts";
 import type { JoinedExchange, MessageForExchange } from "../../../../server/routing/crossing.ts";
 import { authorCall } from "../../../../server/routing/streams/author-call.ts";
 import type { FurtherNeeds } from "../../../../server/security/name-access.ts";
@@ -54,9 +53,7 @@ export class ExchangeLink {
     const remainingMs = countdown(routing.clock, mqttLimits.willCrossingMs);
     const refusal = await retrying(routing, signal, async () => {
       // Writes with the same signal would wait for each other's queues.
-      const [outcome] = await withAnySignal([signal], (own) =>
-        this.publish([will], { ...call, signal: own, remainingMs }),
-      );
+      const [outcome] = await this.publish([will], { ...call, signal: AbortSignal.any([signal]), remainingMs });
       if ((outcome?.reason === "NOT_READY" || outcome?.reason === "SHUTTING_DOWN") && remainingMs() > 0) throw outcome;
       return outcome;
     });

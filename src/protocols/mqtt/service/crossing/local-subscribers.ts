@@ -103,7 +103,7 @@ export class LocalSubscribers implements JoinedSubscribers {
       const job = jobOfExpiry(secondsOf(message));
       const record = { ...recordOf(message, nowMs), job, position };
       if (home === undefined) refusals.set(position, metadataNotRead(view.self));
-      else if (bySource.get(home)?.push(record) === undefined) bySource.set(home, [record]);
+      else bySource.getOrInsert(home, []).push(record);
     }
     // The rules for MQTT topics replace those of their Quire topic.
     const writing = { ...ownSessionCall(call.signal), lane: call.lane, subscriptions: call.subscriptions };

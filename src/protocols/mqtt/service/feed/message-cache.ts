@@ -79,8 +79,7 @@ export class MessageCache {
    * @throws QuireError when the broker stops
    */
   load(place: Place): Promise<StoredMessage | undefined> {
-    const ofSource = this.#readsOfSource.get(place.source) ?? new Slots(READS_PER_SOURCE);
-    this.#readsOfSource.set(place.source, ofSource);
+    const ofSource = this.#readsOfSource.getOrInsertComputed(place.source, () => new Slots(READS_PER_SOURCE));
     const read = async (): Promise<StoredMessage | undefined> => {
       await ofSource.acquire();
       await this.#reads.acquire();
@@ -203,8 +202,7 @@ export class MessageCache {
       this.#batches.shift();
       this.#forget(oldest);
     }
-    const byOffset = this.#byOffset.get(batch.source) ?? new InFlightMap();
-    this.#byOffset.set(batch.source, byOffset);
+    const byOffset = this.#byOffset.getOrInsertComputed(batch.source, () => new InFlightMap());
     for (let at = 0; at < batch.recordCount; at++) byOffset.set(batch.baseOffset + at, batch);
     this.#batches.push(batch);
     this.#bytes += batch.bytes;

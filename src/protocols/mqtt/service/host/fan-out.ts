@@ -112,8 +112,7 @@ export class FanOut implements FeedReceiver {
 function merged(matches: readonly Subscribers[]): Subscribers {
   const all = new Map<LiveSubscriber, Grant[]>();
   for (const subscribers of matches) {
-    for (const [subscriber, grants] of subscribers)
-      if (all.get(subscriber)?.push(...grants) === undefined) all.set(subscriber, [...grants]);
+    for (const [subscriber, grants] of subscribers) all.getOrInsert(subscriber, []).push(...grants);
   }
   return all;
 }

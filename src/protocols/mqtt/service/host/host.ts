@@ -139,9 +139,8 @@ export class Host implements Sessions, HostParts {
     const { view, random } = this.routing;
     const partition = coordinatorOf(view, key);
     this.#id ??= `${view.self}:${random.uuid().slice(-12)}`;
-    const line = this.#lines.get(partition) ?? new CoordinatorLine(this.routing, partition, this.#id);
-    this.#lines.set(partition, line);
-    return line;
+    const id = this.#id;
+    return this.#lines.getOrInsertComputed(partition, () => new CoordinatorLine(this.routing, partition, id));
   }
 
   async #willOf(

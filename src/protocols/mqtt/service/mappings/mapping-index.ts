@@ -102,6 +102,7 @@ const compile = (mappings: readonly Mapping[]): Table =>
 function patternOf(filter: string): RegExp {
   const start = /^[+#]/.test(filter) ? "^(?!\\$)" : "^";
   if (filter === "#") return new RegExp(start);
-  const levels = filter.replace(/[$()*.?[\\\]^{|}]/g, "\\$&").replaceAll("+", "[^/]*");
-  return new RegExp(levels.endsWith("#") ? `${start}${levels.slice(0, -2)}(?:/|$)` : `${start}${levels}$`);
+  const isOpen = filter.endsWith("#");
+  const levels = (isOpen ? filter.slice(0, -2) : filter).split("+").map(RegExp.escape).join("[^/]*");
+  return new RegExp(`${start}${levels}${isOpen ? "(?:/|$)" : "$"}`);
 }

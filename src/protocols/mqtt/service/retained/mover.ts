@@ -1,4 +1,3 @@
-import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import { mqttOf } from "../../state/mappings/mqtt-mappings.ts";
 import { nameOf, type Row } from "../../state/retained/name-table.ts";
 import { retainedLimits } from "../../state/retained/retained-limits.ts";
@@ -115,7 +114,7 @@ export class Mover {
     if (strays.some(({ key }) => homeOfKey(mappings, key) === undefined)) await mappings.prepare();
     for (const rows of inSteps(strays, ({ key, bytes }) => key.length + bytes)) {
       this.#leaving = new Set(rows.map(({ key }) => key));
-      const handovers = [...groupBy(await store.read(rows), ({ key }) => homeOfKey(mappings, key)?.id)].map(
+      const handovers = [...Map.groupBy(await store.read(rows), ({ key }) => homeOfKey(mappings, key)?.id)].map(
         async ([home, copies]) => {
           const isOther = home !== undefined && home !== store.replica.replicaSetId;
           const outcome = isOther

@@ -164,7 +164,7 @@ export class Retained implements RetainedMessages {
     const byHome = new Map<Source | undefined, Copy[]>();
     await lane.each(copies.values(), (copy) => {
       const home = homeOf(copy);
-      if (byHome.get(home)?.push(copy) === undefined) byHome.set(home, [copy]);
+      byHome.getOrInsert(home, []).push(copy);
     });
     let stored = 0;
     await mapSome([...byHome], SOURCES_AT_A_TIME, async ([home, all]) => {

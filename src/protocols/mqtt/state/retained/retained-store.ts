@@ -1,4 +1,3 @@
-import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import { Slots, withSlot } from "../../../../base/algorithms/slots.ts";
 import { assert } from "../../../../base/assert.ts";
 import { QuireError } from "../../../../base/errors.ts";
@@ -165,7 +164,7 @@ export class RetainedStore {
   async read(rows: readonly Row[]): Promise<Copy[]> {
     const values = new Map<Row, Buffer>();
     const stored = rows.filter(({ bytes }) => bytes > 0);
-    const reads = [...groupBy(stored, ({ index }) => index)].map(async ([index, together]) => {
+    const reads = [...Map.groupBy(stored, ({ index }) => index)].map(async ([index, together]) => {
       const body = await this.entry(index);
       if (body !== undefined)
         for (const row of together) values.set(row, Buffer.from(body.subarray(row.position, row.position + row.bytes)));

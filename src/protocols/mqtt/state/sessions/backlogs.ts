@@ -1,4 +1,3 @@
-import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import type { ReplicaSetId } from "../../../../base/ids.ts";
 import type { DropReason } from "../../model/losses.ts";
 import type { Grant } from "../../model/subscription.ts";
@@ -37,9 +36,7 @@ export class Backlogs {
   }
 
   listOf(filter: string): MatchList {
-    const list = this.lists.get(filter) ?? new MatchList(filter);
-    this.lists.set(filter, list);
-    return list;
+    return this.lists.getOrInsertComputed(filter, () => new MatchList(filter));
   }
 
   /** The subscription begins after the present matches. */
@@ -263,5 +260,5 @@ function cursorsOf(subscriptions: Iterable<Subscription>): Cursor[][] {
         cursors.push({ subscription, track, ordinal, offset: track.offsets.offsetAt(ordinal) });
     }
   }
-  return cursors.length <= 1 ? [cursors] : [...groupBy(cursors, ({ track }) => track.source).values()];
+  return cursors.length <= 1 ? [cursors] : [...Map.groupBy(cursors, ({ track }) => track.source).values()];
 }

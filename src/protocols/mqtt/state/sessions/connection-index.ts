@@ -24,7 +24,7 @@ export class ConnectionIndex<Holder> {
   }
 
   add({ host, seat: connectionId }: ConnectionId, holder: Holder): void {
-    this.#byHost.set(host, (this.#byHost.get(host) ?? new Map<number, Holder>()).set(connectionId, holder));
+    this.#byHost.getOrInsertComputed(host, () => new Map<number, Holder>()).set(connectionId, holder);
   }
 
   delete({ host, seat: connectionId }: ConnectionId): void {

@@ -144,7 +144,7 @@ export class SharedGroups {
       if (place === undefined) break;
       const delivery = { serial: ledger.nextSerial(), source: place.source, offset: place.offset };
       member.deliveries.set(delivery.serial, delivery);
-      if (given.get(member)?.push(delivery) === undefined) given.set(member, [delivery]);
+      given.getOrInsert(member, []).push(delivery);
       group.ready.delete(member);
       if (this.#hasRoom(member)) group.ready.add(member);
     }

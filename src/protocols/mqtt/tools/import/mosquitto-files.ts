@@ -91,8 +91,7 @@ export function readAclFile(text: string, path: string): AclFile {
     if (!["user", "topic", "pattern"].includes(keyword)) throw invalid("does not begin with user, topic or pattern");
     if (rest === "") throw invalid(`has nothing after ${keyword}`);
     if (keyword === "user") {
-      section = users.get(rest) ?? [];
-      users.set(rest, section);
+      section = users.getOrInsert(rest, []);
       continue;
     }
     // After a tab, Mosquitto takes the access for the beginning of the topic, so such a line allows nothing of use.

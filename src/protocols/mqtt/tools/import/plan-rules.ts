@@ -3,7 +3,6 @@ import { createHash } from "node:crypto";
 import type { AccessRule } from "../../../../base/access/access.ts";
 import { isShared } from "../../../../base/access/level-filters.ts";
 import { hasPartialPlaceholder, ruleFilterProblem } from "../../../../base/access/rule-names.ts";
-import { groupBy } from "../../../../base/algorithms/group-by.ts";
 import type { ImportEntry } from "../../../../base/import-entry.ts";
 import { IMPORTED_ROLE, importedRoleOf } from "../../model/imported-users.ts";
 import { overlap } from "../../model/names.ts";
@@ -72,7 +71,7 @@ export function planRules(
     return own.length === 0 ? [] : { user, own, general: own.map((grant) => generalized(grant, user)) };
   });
   const roleOf = new Map<string, string>();
-  for (const [key, members] of groupBy(sections, ({ general }) => keyOf(general))) {
+  for (const [key, members] of Map.groupBy(sections, ({ general }) => keyOf(general))) {
     if (members.length < SHARING_USERS_MIN) {
       for (const { user, own } of members) for (const rule of rulesOf(`user:${user}`, own)) rules.push(rule);
       continue;

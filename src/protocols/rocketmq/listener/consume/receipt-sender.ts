@@ -49,15 +49,13 @@ export class ReceiptSender {
    */
   send(receipt: AddressedReceipt, { sharesRounds = false } = {}): Promise<ReceiptOutcome> {
     const { group, partition, leaseId, outcome, delayMs, error, offsets } = receipt;
-    const unsent: Unsent = this.#byGroup.get(group) ?? { group, byKey: new Map(), sharesRounds };
-    this.#byGroup.set(group, unsent);
+    const unsent: Unsent = this.#byGroup.getOrInsertComputed(group, () => ({ group, byKey: new Map(), sharesRounds }));
     unsent.sharesRounds &&= sharesRounds;
     const key = `${partition} ${leaseId} ${outcome} ${delayMs} ${error}`;
-    const pending: Pending = unsent.byKey.get(key) ?? {
+    const pending: Pending = unsent.byKey.getOrInsertComputed(key, () => ({
       request: { kind: "receipt", ...receipt, offsets: [] },
       waiters: [],
-    };
-    unsent.byKey.set(key, pending);
+    }));
     pending.request.offsets.push(...offsets);
     const answered = new Promise<ReceiptOutcome>((resolve) => pending.waiters.push(resolve));
     if (pending.request.offsets.length >= queueLimits.jobsAtOnce) this.#flush([unsent]);
@@ -86,9 +84,8 @@ export class ReceiptSender {
       for (const pending of unsent.byKey.values()) {
         const replicaSetId = view.partition(pending.request)?.replicaSetId;
         const leader = replicaSetId === undefined ? undefined : view.leader(replicaSetId)?.nodeId;
-        const all = byLeader.get(leader) ?? [];
+        const all = byLeader.getOrInsert(leader, []);
         all.push(pending);
-        byLeader.set(leader, all);
         if (!unsent.sharesRounds) continue;
         receipts += pending.waiters.length;
         answers.push(new Promise((resolve) => pending.waiters.push(resolve)));

@@ -24,8 +24,7 @@ export class Reports {
   }
 
   count(method: string, code: ResponseCode): void {
-    const counters = this.#counters.get(method) ?? [];
-    if (counters.length === 0) this.#counters.set(method, counters);
+    const counters = this.#counters.getOrInsert(method, []);
     counters[code] ??= metricsOf(this.#metrics, rocketmqMetrics).counter("quire_rocketmq_remoting_requests_total", {
       method,
       code: CODE_NAMES.get(code) ?? "",

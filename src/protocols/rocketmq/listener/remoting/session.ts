@@ -88,8 +88,7 @@ export class Session implements Peer {
   }
 
   state<State>(create: (peer: Peer) => State): State {
-    if (!this.#states.has(create)) this.#states.set(create, create(this));
-    return this.#states.get(create) as State;
+    return this.#states.getOrInsertComputed(create, () => create(this)) as State;
   }
 
   openCall(name: string, signal = this.#client.signal): SessionCall {

@@ -36,13 +36,9 @@ const consumers = new WeakMap<GroupMemberInfo, Consumer>();
 
 /** Undefined for a hidden member. */
 export function consumerOf(member: GroupMemberInfo): Consumer | undefined {
-  if (member.details === undefined) return undefined;
-  let consumer = consumers.get(member);
-  if (consumer === undefined) {
-    consumer = JSON.parse(member.details) as Consumer;
-    consumers.set(member, consumer);
-  }
-  return consumer;
+  const { details } = member;
+  if (details === undefined) return undefined;
+  return consumers.getOrInsertComputed(member, () => JSON.parse(details) as Consumer);
 }
 
 export const isRemotingGroup = (group: GroupInfo | undefined): group is GroupInfo & { readonly protocol: string } =>

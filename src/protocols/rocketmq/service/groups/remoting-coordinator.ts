@@ -52,12 +52,7 @@ export class RemotingCoordinator {
   }
 
   #groupOf(name: string): CoordinatedGroup {
-    let group = this.#groups.get(name);
-    if (group === undefined) {
-      group = new CoordinatedGroup(name, this.#routing);
-      this.#groups.set(name, group);
-    }
-    return group;
+    return this.#groups.getOrInsertComputed(name, () => new CoordinatedGroup(name, this.#routing));
   }
 
   /** A broker without Remoting groups runs no timer. */

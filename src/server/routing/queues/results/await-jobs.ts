@@ -1,7 +1,7 @@
 import { type CallContext, countdown } from "../../../../base/call-context.ts";
 import { QuireError, toQuireError } from "../../../../base/errors.ts";
 import type { NodeId } from "../../../../base/ids.ts";
-import { pause, withAnySignal } from "../../../../base/waiting.ts";
+import { pause } from "../../../../base/waiting.ts";
 import type { WaitEnd } from "../../../../core/broker/queues/results/until-ended.ts";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.ts";
 import { awaitView } from "../../await-view.ts";
@@ -60,26 +60,23 @@ function waitAtLeaders(
   };
   const offsets = new Map<number, Set<number>>();
   for (const { partition, offset } of places)
-    offsets.set(partition, (offsets.get(partition) ?? new Set<number>()).add(offset));
+    offsets.getOrInsertComputed(partition, () => new Set<number>()).add(offset);
   const parts = [...offsets].map(([partition, some]) => ({
     partition,
     offsets: [...some],
     leader: leaderOf(partition),
   }));
   const answered = new AbortController();
-  return withAnySignal([context.signal, answered.signal], (signal) => {
-    const call = { ...context, signal, remainingMs: () => Math.min(waitMs + ANSWER_MS, context.remainingMs()) };
-    const waits = [...new Set(parts.map(({ leader }) => leader))].map((nodeId) => {
-      const jobs = parts
-        .filter(({ leader }) => leader === nodeId)
-        .map((part) => [part.partition, part.offsets] as const);
-      return routing.queueCalls.wait(nodeId, { group, jobs, waitMs }, call).catch(asMoved);
-    });
-    const moved = awaitView(routing, waitMs + ANSWER_MS, signal, () =>
-      parts.some(({ partition, leader }) => leaderOf(partition) !== leader),
-    );
-    return Promise.race([...waits, moved.then((): WaitEnd => "moved")]).finally(() => answered.abort());
+  const signal = AbortSignal.any([context.signal, answered.signal]);
+  const call = { ...context, signal, remainingMs: () => Math.min(waitMs + ANSWER_MS, context.remainingMs()) };
+  const waits = [...new Set(parts.map(({ leader }) => leader))].map((nodeId) => {
+    const jobs = parts.filter(({ leader }) => leader === nodeId).map((part) => [part.partition, part.offsets] as const);
+    return routing.queueCalls.wait(nodeId, { group, jobs, waitMs }, call).catch(asMoved);
   });
+  const moved = awaitView(routing, waitMs + ANSWER_MS, signal, () =>
+    parts.some(({ partition, leader }) => leaderOf(partition) !== leader),
+  );
+  return Promise.race([...waits, moved.then((): WaitEnd => "moved")]).finally(() => answered.abort());
 }
 
 /** The next look finds the new leader, or reports why there is none. */

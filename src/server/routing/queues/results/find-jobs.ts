@@ -132,8 +132,7 @@ async function candidatesOf(
 ): Promise<Candidate[][]> {
   if (jobs.length === 0) return [];
   const byPartition = new Map<number | undefined, number[]>();
-  for (const [at, { partition }] of jobs.entries())
-    if (byPartition.get(partition)?.push(at) === undefined) byPartition.set(partition, [at]);
+  for (const [at, { partition }] of jobs.entries()) byPartition.getOrInsert(partition, []).push(at);
   const positionsIn = (partition: number): number[] => [
     ...(byPartition.get(partition) ?? []),
     ...(byPartition.get(undefined) ?? []),

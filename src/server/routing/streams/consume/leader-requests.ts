@@ -64,9 +64,7 @@ export class LeaderRequests<Answer> {
       if (!this.#request.isNeeded(partition)) continue;
       const found = view.partition(partition.owned);
       const leader = found && view.leader(found.replicaSetId)?.nodeId;
-      const others = byLeader.get(leader);
-      if (others === undefined) byLeader.set(leader, [partition]);
-      else others.push(partition);
+      byLeader.getOrInsert(leader, []).push(partition);
       this.#underWay.add(partition);
     }
     this.#due.clear();

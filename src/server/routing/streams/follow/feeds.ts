@@ -72,8 +72,7 @@ export class Feeds {
   }
 
   #open({ at, key }: FeedPlace, start: Offset, readableOffset: Offset | undefined): Feed {
-    const siblings = this.#byPartition.get(key) ?? new Set();
-    this.#byPartition.set(key, siblings);
+    const siblings = this.#byPartition.getOrInsertComputed(key, () => new Set());
     return new Feed({ parts: this.parts, memory: this.memory, at, start, readableOffset, siblings });
   }
 }

@@ -35,8 +35,7 @@ export class TopicRounds<Queue extends object> {
 
   /** Adds an attempt to the topic's round. Returns the function that reports its end. */
   begin(topic: string, writes: number): () => void {
-    const rounds = this.#byTopic.get(topic) ?? this.#newRounds();
-    this.#byTopic.set(topic, rounds);
+    const rounds = this.#byTopic.getOrInsertComputed(topic, () => this.#newRounds());
     const leave = rounds.enter({ weight: writes });
     return () => {
       leave();

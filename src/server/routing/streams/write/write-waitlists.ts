@@ -37,10 +37,9 @@ export class WriteWaitlists {
     const end = waiting.then(() => {
       if (--waitlist.length === 0) this.#waitlists.delete(session);
     });
-    const waitlist: Waitlist = this.#waitlists.get(session) ?? { end, length: 0 };
+    const waitlist: Waitlist = this.#waitlists.getOrInsertComputed(session, () => ({ end, length: 0 }));
     waitlist.end = end;
     waitlist.length += 1;
-    this.#waitlists.set(session, waitlist);
   }
 }
 

@@ -70,9 +70,7 @@ export class JobSpecs {
    * frequent.
    */
   scaleOf(name: string): number {
-    const scale = this.#scales.get(name) ?? this.oneOf(2, 3, 8);
-    this.#scales.set(name, scale);
-    return scale;
+    return this.#scales.getOrInsertComputed(name, () => this.oneOf(2, 3, 8));
   }
 
   delayMs(): number {

@@ -33,10 +33,7 @@ export interface SceneOptions {
 }
 
 export function gate(): { readonly promise: Promise<void>; open(): void } {
-  let open = (): void => {};
-  const promise = new Promise<void>((resolve) => {
-    open = resolve;
-  });
+  const { promise, resolve: open } = Promise.withResolvers<void>();
   return { promise, open };
 }
 

@@ -24,10 +24,7 @@ test("the batches of a transaction keep their order when the rule for its id arr
   };
   const handler = new ProduceHandler({ routing, metrics: noOpMetrics } as unknown as KafkaEdge);
   let hasRule = false;
-  let endCatchUp = (_isAllowed: boolean): void => {};
-  const caughtUp = new Promise<boolean>((resolve) => {
-    endCatchUp = resolve;
-  });
+  const { promise: caughtUp, resolve: endCatchUp } = Promise.withResolvers<boolean>();
   const permissions = { allows: ({ resource }: { resource: string }) => resource === "topic" || hasRule };
   const call = { version: 11, connection: {}, permissions, may: () => caughtUp, charge() {} } as unknown as KafkaCall;
   const produce = (sequence: number) => {

@@ -12,8 +12,7 @@ test("a fleet that connects and subscribes at once has a bounded number of reque
     const open = new Map<string, { now: number; max: number }>();
     t.mock.method(CoordinatorLine.prototype, "ask", function (this: CoordinatorLine, ...given: Parameters<typeof ask>) {
       const [connectionId, request, done] = given;
-      const counts = open.get(request.kind) ?? { now: 0, max: 0 };
-      open.set(request.kind, counts);
+      const counts = open.getOrInsertComputed(request.kind, () => ({ now: 0, max: 0 }));
       counts.max = Math.max(counts.max, ++counts.now);
       ask.call(this, connectionId, request, (answer) => {
         counts.now -= 1;

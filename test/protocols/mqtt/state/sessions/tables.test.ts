@@ -138,7 +138,7 @@ test("a session gets each message of its subscriptions once and in the order of 
         const readers = CLIENTS.filter((each) =>
           filters.some((filter) => replicas.session(each)?.subscriptionOf(filter)),
         );
-        for (const each of readers) owed.set(each + source, [...(owed.get(each + source) ?? []), offset, offset + 1]);
+        for (const each of readers) owed.getOrInsert(each + source, []).push(offset, offset + 1);
       }
     }
     for (const clientId of CLIENTS) {

@@ -39,8 +39,10 @@ export class ChosenNames {
   }
 
   #linkTo(nodeId: NodeId): GuestLink {
-    const dialer = this.#dialers.get(nodeId) ?? new Dialer(this.#parts.routing, { nodeId, lane: "names" });
-    this.#dialers.set(nodeId, dialer);
+    const dialer = this.#dialers.getOrInsertComputed(
+      nodeId,
+      () => new Dialer(this.#parts.routing, { nodeId, lane: "names" }),
+    );
     const link = dialer.connect();
     if (link === undefined) throw notConnected(nodeId);
     return link;

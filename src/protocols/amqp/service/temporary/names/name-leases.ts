@@ -71,9 +71,8 @@ export class NameLeases {
   }
 
   #lease(key: string): Lease {
-    const name = this.#held.get(key) ?? { users: 0 };
+    const name = this.#held.getOrInsertComputed(key, () => ({ users: 0 }));
     name.users += 1;
-    this.#held.set(key, name);
     this.#released.delete(key);
     return {
       release: () => {

@@ -118,8 +118,7 @@ export class GuestSources {
       const held = this.#held.get(tag);
       if (held === undefined) continue;
       this.#held.delete(tag);
-      const deliveries = bySource.get(held.source) ?? [];
-      bySource.set(held.source, deliveries);
+      const deliveries = bySource.getOrInsert(held.source, []);
       deliveries.push(held.delivery);
     }
     for (const [source, deliveries] of bySource) void source.settle(deliveries, disposition);

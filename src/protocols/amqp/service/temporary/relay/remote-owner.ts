@@ -67,11 +67,10 @@ export class RemoteOwner implements QueueOwner {
   /** Returns a queue for a made name that the copy does not show. */
   guess(at: AmqpName): RemoteQueue {
     if (this.#guesses.size === 0) this.parts.routing.clock.soon(() => this.#guesses.clear());
-    const queue =
-      this.#guesses.get(keyOf(at)) ??
-      new RemoteQueue(this, { id: undefined, spec: plainSpec(at), ownerConnection: undefined });
-    this.#guesses.set(keyOf(at), queue);
-    return queue;
+    return this.#guesses.getOrInsertComputed(
+      keyOf(at),
+      () => new RemoteQueue(this, { id: undefined, spec: plainSpec(at), ownerConnection: undefined }),
+    );
   }
 
   /**
@@ -107,8 +106,7 @@ export class RemoteOwner implements QueueOwner {
   backlog(): Promise<void> | undefined {
     if (this.#dialer.link?.isCongested !== true) return undefined;
     if (this.#backlog !== undefined) return this.#backlog.promise;
-    let resolve = (): void => {};
-    const promise = new Promise<void>((done) => (resolve = done));
+    const { promise, resolve } = Promise.withResolvers<void>();
     this.#backlog = { promise, resolve };
     return promise;
   }

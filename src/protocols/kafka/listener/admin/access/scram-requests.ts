@@ -70,9 +70,7 @@ export async function alterScramCredentials(
   call: KafkaCall,
 ): Promise<AlterUserScramCredentialsResponse> {
   checkCount(deletions.length + upsertions.length, "credentials");
-  const byUser = new Map<string, Alteration[]>();
-  for (const each of [...deletions, ...upsertions])
-    if (byUser.get(each.name)?.push(each) === undefined) byUser.set(each.name, [each]);
+  const byUser = Map.groupBy<string, Alteration>([...deletions, ...upsertions], ({ name }) => name);
   // As with SetUser, a user who has shown its password may change it.
   const self = call.caller.credential === "password" ? call.caller.principal : undefined;
   // Read before any wait. Without the condition, a user's own request could undo a reset of its password, or its

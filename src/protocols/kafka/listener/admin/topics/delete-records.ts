@@ -50,8 +50,7 @@ async function checkRetention(
   call: KafkaCall,
 ): Promise<void> {
   if (hasRetention((await userTopic(routing, name, call)).settings)) return;
-  const topic = newest.get(name) ?? newestTopic(routing, name, call);
-  newest.set(name, topic);
+  const topic = newest.getOrInsertComputed(name, () => newestTopic(routing, name, call));
   // Quire could trim it, but users of Kafka rely on this refusal to protect the only value of a key.
   if (!hasRetention((await topic).settings)) refuse("POLICY_VIOLATION", `topic ${name} has cleanup.policy=compact`);
 }

@@ -61,11 +61,6 @@ export class MemberDeadlines {
   }
 
   #timesOf(memberId: string, nowMs: number): Times {
-    let times = this.#times.get(memberId);
-    if (times === undefined) {
-      times = { heardMs: nowMs, revoked: undefined, revokedMs: nowMs };
-      this.#times.set(memberId, times);
-    }
-    return times;
+    return this.#times.getOrInsertComputed(memberId, () => ({ heardMs: nowMs, revoked: undefined, revokedMs: nowMs }));
   }
 }

@@ -8,9 +8,7 @@ export function partitionSet(lists: Iterable<readonly [topicId: string, partitio
   const topics = new Map<string, Set<number>>();
   for (const [topicId, partitions] of lists) {
     for (const partition of partitions) {
-      const found = topics.get(topicId);
-      if (found === undefined) topics.set(topicId, new Set([partition]));
-      else found.add(partition);
+      topics.getOrInsertComputed(topicId, () => new Set()).add(partition);
     }
   }
   return Object.fromEntries(

@@ -116,9 +116,7 @@ function targetsOf(
   for (const { topicId, assignments } of topics) {
     for (const { partition, replicaSetId } of assignments) {
       const owner = owners.get(replicaSetId);
-      const target = targets.get(owner);
-      if (target === undefined) targets.set(owner, [[topicId, [partition]]]);
-      else target.push([topicId, [partition]]);
+      targets.getOrInsert(owner, []).push([topicId, [partition]]);
     }
   }
   return targets;

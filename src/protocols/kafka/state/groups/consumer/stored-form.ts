@@ -46,7 +46,5 @@ const sizes = new WeakMap<Member, number>();
 export const bytesOf = (group: ConsumerGroup): number =>
   JSON.stringify(headOf(group)).length +
   sumOf(group.members, ([memberId, member]) => {
-    const bytes = sizes.get(member) ?? memberBytes(memberId, JSON.stringify(member));
-    sizes.set(member, bytes);
-    return bytes;
+    return sizes.getOrInsertComputed(member, () => memberBytes(memberId, JSON.stringify(member)));
   });

@@ -35,8 +35,7 @@ export class MemberNotices {
 
   add(name: string, peer: Peer, clientName: string): void {
     const { groups } = this.#routing;
-    const watched = this.#watched.get(name) ?? { group: groups.group(name), peers: new Map() };
-    this.#watched.set(name, watched);
+    const watched = this.#watched.getOrInsertComputed(name, () => ({ group: groups.group(name), peers: new Map() }));
     watched.peers.set(peer, clientName);
     this.#unwatch ??= groups.watchGroups((names) => {
       for (const changed of names) this.#noteChange(changed);

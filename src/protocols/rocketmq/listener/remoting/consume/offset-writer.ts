@@ -1,4 +1,3 @@
-import { groupBy } from "../../../../../base/algorithms/group-by.ts";
 import { QuireError, toRefusal } from "../../../../../base/errors.ts";
 import type { Offset } from "../../../../../base/ids.ts";
 import { pause } from "../../../../../base/waiting.ts";
@@ -132,7 +131,7 @@ export class OffsetWriter {
       const update = queue.next as Update;
       Object.assign(queue, { next: undefined, inFlight: update, latest: { offset: update.offset, startedMs } });
     }
-    for (const [group, queues] of groupBy([...this.#due], (queue) => queue.group)) void this.#write(group, queues);
+    for (const [group, queues] of Map.groupBy([...this.#due], (queue) => queue.group)) void this.#write(group, queues);
     this.#due.clear();
   }
 
@@ -210,10 +209,7 @@ export class OffsetWriter {
 const keyOf = ({ group, topic, partition }: GroupQueue): string => `${group} ${topic} ${partition}`;
 
 function newUpdate(offset: Offset): Update {
-  let settle: Update["settle"] = () => {};
-  const outcome = new Promise<QuireError | undefined>((resolve) => {
-    settle = resolve;
-  });
+  const { promise: outcome, resolve: settle } = Promise.withResolvers<QuireError | undefined>();
   return { offset, direction: "forward", isDue: false, outcome, settle };
 }
 

@@ -73,9 +73,7 @@ function matcherOf(typeName: string, expression: string): RecordMatcher {
   try {
     const filter = filterOf({ type, expression });
     if (filter === undefined) return EVERYTHING;
-    const matcher = matchers.get(filter) ?? compileFilter(filter);
-    matchers.set(filter, matcher);
-    return matcher;
+    return matchers.getOrInsertComputed(filter, () => compileFilter(filter));
   } catch (thrown) {
     throw thrown instanceof Refusal ? parseFailed(thrown.message) : thrown;
   }

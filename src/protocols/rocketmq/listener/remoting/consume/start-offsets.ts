@@ -34,9 +34,9 @@ export class StartOffsets {
   /** May be repeated, also on other brokers, because it replaces no offset. */
   store(group: string, topic: string): Promise<void> {
     const key = `${group} ${topic}`;
-    const work = this.#underWay.get(key) ?? this.#store(group, topic).finally(() => this.#underWay.delete(key));
-    this.#underWay.set(key, work);
-    return work;
+    return this.#underWay.getOrInsertComputed(key, () =>
+      this.#store(group, topic).finally(() => this.#underWay.delete(key)),
+    );
   }
 
   async #store(group: string, topic: string): Promise<void> {
