@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { credentials } from "@grpc/grpc-js";
-import { features } from "../../../../src/base/feature-level.ts";
 import { systemPorts } from "../../../../src/node/broker-ports.ts";
 import { openBrokerTransport } from "../../../../src/node/broker-transport.ts";
 import { resolve } from "../../../../src/node/settings.ts";
@@ -33,17 +32,11 @@ export async function listenerScene(handlers: RocketmqHandlers, options: SceneOp
   const { clock, metrics } = fixture;
   clock.wallMs = Date.now;
   const logger = recordingLogger([]);
-  const view = { ready: true, featureLevel: features.rocketmq.level };
+  const view = { ready: true };
   const { config } = resolve({ flags: { "node-id": "1", ...options.flags } });
   const transport = await openBrokerTransport({ config, ports: { ...systemPorts, clock }, logger, metrics });
   const [number = assert.fail()] = await freePorts(1);
-  const port = {
-    name: "rocketmq",
-    title: "RocketMQ",
-    featureLevel: features.rocketmq.level,
-    listen: `127.0.0.1:${number}`,
-    advertise: "",
-  };
+  const port = { name: "rocketmq", title: "RocketMQ", listen: `127.0.0.1:${number}`, advertise: "" };
   const parts = {
     port,
     routing: { clock, view, scheduler } as never,

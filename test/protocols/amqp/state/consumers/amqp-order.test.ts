@@ -1,15 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { queueLimits } from "../../../../../src/base/limits.ts";
-import type { CopiedBatch } from "../../../../../src/base/records/copied-batch.ts";
-import { recordIndexOf } from "../../../../../src/core/broker/copies/copy-entries.ts";
 import { ByteReader, ByteWriter } from "../../../../../src/core/broker/formats/bytes.ts";
-import { decodeJobIndex, encodeJobIndex } from "../../../../../src/core/broker/formats/job-index.ts";
 import { JOB_BYTES } from "../../../../../src/core/broker/queues/state/dead-letters.ts";
 import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.ts";
 import { ServedGroupState } from "../../../../../src/core/broker/queues/state/served-group-state.ts";
 import { UNTRIED } from "../../../../../src/core/broker/queues/state/tried-jobs.ts";
-import { AT } from "../../../../core/broker/fixture.ts";
 import { amqpGroup } from "../message-limits/amqp-group.ts";
 
 const NO_JOB = { dueMs: 0, expiresMs: 0, key: 0, tenant: 0, jobId: "", uniqueUntilMs: 0, isDuplicate: false };
@@ -60,12 +56,10 @@ test("a snapshot keeps the consumers in their order", () => {
   assert.deepEqual(GroupState.read(new ByteReader(writer.written)).served?.save(), state.served.save());
 });
 
-test("a demotion is ignored below feature level 10, and a later message does not overtake those from that time", async () => {
+test("a demoted message does not overtake earlier ones without a demotion", async () => {
   const group = await amqpGroup({ priorityMax: 255 });
-  group.view.featureLevel = 9;
-  await group.publish(["a"], { priority: 1, demotion: 20 });
-  await group.publish(["b"], { priority: 1, demotion: 10 });
-  group.view.featureLevel = 10;
+  await group.publish(["a"], { priority: 1 });
+  await group.publish(["b"], { priority: 1 });
   for (const demotion of [2, 1, 0]) await group.publish([`${demotion}`], { priority: 1, demotion });
   await group.failOver();
 
@@ -73,17 +67,4 @@ test("a demotion is ignored below feature level 10, and a later message does not
   await group.settle("retry", 3, 0);
   assert.deepEqual(await group.take(10), ["a", "1", "2"]);
   assert.match(String(await group.publish(["c"], { demotion: 1 })), /demotion is 1/);
-});
-
-test("a broker that does not know the feature level yet neither stores nor drops a demotion", async () => {
-  const group = await amqpGroup({ priorityMax: 255 });
-  const demoted = { ...NO_JOB, position: 0, priority: 1, demotion: 2 };
-  const batch = { jobs: encodeJobIndex({ occurrence: undefined, jobs: [demoted] }), recordCount: 1, baseOffset: 0 };
-  const copy = () => recordIndexOf(AT, batch as CopiedBatch, group.replica, group.view);
-  Object.assign(group.view, { featureLevel: 9, ready: false });
-  assert.match(String(await group.publish(["a"], { priority: 1, demotion: 2 })), /not read the cluster metadata/);
-  assert.throws(copy, { reason: "NOT_READY" });
-
-  Object.assign(group.view, { ready: true });
-  assert.deepEqual(decodeJobIndex(copy()?.bytes ?? assert.fail()).jobs, [{ ...NO_JOB, position: 0, priority: 1 }]);
 });

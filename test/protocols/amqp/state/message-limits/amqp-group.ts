@@ -1,5 +1,4 @@
 import type { QuireError } from "../../../../../src/base/errors.ts";
-import { NEWEST_FEATURE_LEVEL } from "../../../../../src/base/feature-level.ts";
 import { type JobOptions, NO_JOB_OPTIONS } from "../../../../../src/base/queues/job-options.ts";
 import { defaultQueueSettings, type QueueSettings } from "../../../../../src/base/queues/queue-settings.ts";
 import { plainHeader } from "../../../../../src/base/records/record-batch.ts";
@@ -106,7 +105,6 @@ export async function amqpGroup(rules: Partial<QueueRules>, options: Partial<Dat
     view.changed();
     return pass();
   };
-  view.featureLevel = NEWEST_FEATURE_LEVEL;
   await configure(rules);
 
   /** Resolves with the refusal of the batch, if any. */

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { ownCall } from "../../../../../src/base/call-context.ts";
 import { QuireError } from "../../../../../src/base/errors.ts";
-import { NEWEST_FEATURE_LEVEL } from "../../../../../src/base/feature-level.ts";
 import type { TopicInfo, TopicSettings } from "../../../../../src/core/cluster/view.ts";
 import { incrementalAlterConfigs } from "../../../../../src/protocols/kafka/listener/admin/configs/alter-configs.ts";
 import { ConfigOperation } from "../../../../../src/protocols/kafka/listener/admin/configs/config-change.ts";
@@ -23,7 +22,6 @@ function behind(t: TestContext, before: Partial<TopicSettings>, after: Partial<T
   const topic = asked.view.topic("orders") as TopicInfo;
   const set = ({ view }: typeof asked, settings: Partial<TopicSettings>, version: number) =>
     view.addTopic("orders", 2, { ...topic, version, settings: { ...topic.settings, ...settings } });
-  for (const { view } of [asked, leader]) view.featureLevel = NEWEST_FEATURE_LEVEL;
   set(asked, before, 1);
   const changed = set(leader, after, 2);
   leader.admin.answer = () => changed;
