@@ -7,7 +7,6 @@ import { clientOptionsPage } from "./client-options-page.ts";
 import { commandsPage } from "./commands-page.ts";
 import { differencesPage } from "./differences-page.ts";
 import { errorsPage } from "./errors-page.ts";
-import { featureLevelsPage } from "./feature-levels-page.ts";
 import { kafkaRequestsPage } from "./kafka-requests-page.ts";
 import { metricsPage } from "./metrics-page.ts";
 import { mqttDropsPages } from "./mqtt-drops-page.ts";
@@ -25,7 +24,6 @@ export const referencePages = (): Page[] => [
   errorsPage(),
   commandsPage(),
   clientOptionsPage(),
-  featureLevelsPage(),
   differencesPage(),
   kafkaRequestsPage(),
   ...mqttDropsPages(),
