@@ -56,7 +56,7 @@ export const ERROR_MEANINGS: Readonly<Record<Reason, string>> = {
   BROKER_UNREACHABLE: "The broker responsible for the request cannot be reached.",
   NOT_ENOUGH_BROKERS: "The cluster has fewer brokers than the requested number of replicas.",
   FEATURE_LEVEL_UNSUPPORTED:
-    "The client needs a higher [feature level](docs/reference/feature-levels.md), a broker does not support the " +
+    "The client needs a higher [feature level](docs/operate/upgrades.md), a broker does not support the " +
     "cluster's level, or a broker is disconnected while the level is being raised.",
   WRITE_OUTCOME_UNKNOWN: "The write was not confirmed in time. It may still succeed.",
   DEADLINE: "The deadline passed before the response was ready.",
