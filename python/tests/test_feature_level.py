@@ -1,7 +1,7 @@
 """A cluster below feature level 11 is refused before the client sends it anything else."""
 
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
+from typing import Any, override
 
 import grpc
 import pytest
@@ -18,6 +18,7 @@ class OldBroker(grpc.GenericRpcHandler):
         self.methods: list[str] = []
         self._answer = pb.GetMetadataResponse(metadata=pb.Metadata(feature_level=level, controller_node_id=1))
 
+    @override
     def service(self, handler_call_details: grpc.HandlerCallDetails) -> grpc.RpcMethodHandler[Any, Any]:
         self.methods.append(handler_call_details.method)
         return grpc.unary_unary_rpc_method_handler(lambda *_: self._answer.SerializeToString())
