@@ -4,22 +4,22 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { locatedFiles, testFilesIn, writeProgram } from "../test/group-program.ts";
+import { locatedFiles, ROOT, testFilesIn, writeProgram } from "../test/group-program.ts";
 
 /** A mistake may stop a test from ever ending. No test that is left to find a mistake takes nearly as long. */
 const TIMEOUT_MS_PER_FILE = 240_000;
 
-/** Runs the tests of a build whose source path begins with `part`, until one fails. Returns whether one did. */
-export async function failsTests(folder: string, part: string): Promise<boolean> {
-  const files = testFilesIn(folder).filter((file) => file.startsWith(part));
+/** Runs the tests whose path begins with `part`, until one fails. Returns whether one did. */
+export async function failsTests(part: string, environment = {}): Promise<boolean> {
+  const files = testFilesIn(ROOT).filter((file) => file.startsWith(part));
   if (files.length === 0) throw new Error(`there is no test ${part}`);
   // A test that is killed cannot remove its files.
   const scratch = mkdtempSync(join(tmpdir(), "quire-mutant-"));
   try {
-    const group = { files: locatedFiles(folder, files), timeoutMsPerFile: TIMEOUT_MS_PER_FILE };
+    const group = { files: locatedFiles(ROOT, files), timeoutMsPerFile: TIMEOUT_MS_PER_FILE };
     const tests = spawn(process.execPath, ["--test-reporter=tap", writeProgram(scratch, group)], {
       // The ordinary cases must find a mistake. All cases of a release would take longer than the timeout.
-      env: { ...process.env, TMPDIR: scratch, TEST_THOROUGH: undefined },
+      env: { ...process.env, ...environment, TMPDIR: scratch, TEST_THOROUGH: undefined },
       stdio: ["ignore", "pipe", "ignore"],
       // Also ends a process that is stuck in a loop.
       timeout: 1.5 * TIMEOUT_MS_PER_FILE,

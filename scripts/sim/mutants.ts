@@ -3,13 +3,14 @@ import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
 import { ALL_MUTANTS } from "../../test/simulation/mutants/all-mutants.ts";
 import { type Mutant, PARTS } from "../../test/simulation/mutants/mutant.ts";
+import { shareCompileCache } from "../lib/compile-cache.ts";
 import { failsTests } from "./failing-tests.ts";
-import { BUILT, MutantBuild } from "./mutant-build.ts";
+import { environmentWith } from "./plant-mutant.ts";
 import { runSeeds, seedsFrom } from "./run-seeds.ts";
 import { type Failure, workloadsOf } from "./seed-report.ts";
 
-const HELP = `Builds the code with one deliberate mistake at a time, and runs the simulation until it finds the mistake.
-A few mistakes are left to other tests, which are run instead.
+const HELP = `Loads the code with one deliberate mistake at a time, and runs the simulation until it finds the mistake.
+Some mistakes in consensus and storage are left to other tests, which are run instead.
 
 Prints a table of all mistakes. The exit code is 1 if one was not found.`;
 
@@ -29,7 +30,7 @@ const options = await yargs(hideBin(process.argv))
       type: "string",
       array: true,
       requiresArg: true,
-      describe: "Only mistakes in the files that these commits have changed. All of them take hours",
+      describe: "Only mistakes in the files that these commits have changed",
     },
     seeds: {
       type: "number",
@@ -54,7 +55,7 @@ interface Finding {
 }
 
 const { only, mixed, except, seeds, minutes, processes } = options;
-const changed = options["changed-by"] && new Set(options["changed-by"].flatMap(compiledFilesOf));
+const changed = options["changed-by"] && new Set(options["changed-by"].flatMap(filesOf));
 const isPart = PARTS.some((part) => part === only);
 const chosen = ALL_MUTANTS.filter(({ part, name }) => (isPart ? part === only : name.includes(only ?? "")))
   .filter(({ part }) => part !== except)
@@ -71,39 +72,38 @@ const soundRuns = new Map<string, Promise<boolean>>();
 const searches = Math.min(processes, chosen.length);
 const unstarted = chosen.values();
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
+shareCompileCache();
 await Promise.all(Array.from({ length: searches }, search));
 printResults();
 
 async function search(): Promise<void> {
-  const build = new MutantBuild();
-  process.on("exit", () => build.remove());
   for (const mutant of unstarted) {
     const startMs = performance.now();
-    build.plant(mutant);
-    const finding = await find(mutant, build);
+    const finding = await find(mutant);
     findings.push(finding);
     const seconds = Math.round((performance.now() - startMs) / 1_000);
     console.error(`${findings.length} of ${chosen.length}  ${rowOf(finding)}  ${seconds} s`);
   }
 }
 
-function compiledFilesOf(commit: string): string[] {
+function filesOf(commit: string): string[] {
   const files = execFileSync("git", ["show", "--format=", "--name-only", commit], { encoding: "utf8" });
-  return files.split("\n").map((file) => file.replace(/\.ts$/, ".js"));
+  return files.split("\n");
 }
 
 /**
  * Runs the tests to which the mistake is left, or seeds until one finds a violation that it does not find in the
  * correct code.
  */
-async function find(mutant: Mutant, build: MutantBuild): Promise<Finding> {
+async function find(mutant: Mutant): Promise<Finding> {
   const { leftTo } = mutant;
+  const planted = environmentWith(mutant);
   if (leftTo !== undefined) {
-    const isFound = (await failsTests(build.folder, leftTo)) && (await areSound(leftTo));
+    const isFound = (await failsTests(leftTo, planted)) && (await areSound(leftTo));
     return { mutant, foundBy: isFound ? leftTo : undefined };
   }
   for (let first = 1; first <= seeds;) {
-    const failure = await firstFailure(seedsFrom(first, seeds - first + 1), mutant, build.worker);
+    const failure = await firstFailure(seedsFrom(first, seeds - first + 1), mutant, planted);
     if (failure === undefined) break;
     if (await isSound(failure.seed, mutant))
       return { mutant, foundBy: failure.report.split(":")[0] ?? "", seed: failure.seed };
@@ -121,7 +121,7 @@ function isSound(seed: number, mutant: Mutant): Promise<boolean> {
 }
 
 function areSound(tests: string): Promise<boolean> {
-  return passesCorrectCode(tests, () => failsTests(BUILT, tests));
+  return passesCorrectCode(tests, () => failsTests(tests));
 }
 
 /** Asks `fails` only once for each run. */
@@ -138,7 +138,7 @@ function passesCorrectCode(run: string, fails: () => Promise<boolean>): Promise<
 async function firstFailure(
   seeds: readonly number[],
   { part, mix }: Mutant,
-  worker?: string,
+  environment = {},
 ): Promise<Failure | undefined> {
   const failures: Failure[] = [];
   await runSeeds(
@@ -150,7 +150,7 @@ async function firstFailure(
       mode: () => "within",
       stopAtFirst: true,
       isBrief: true,
-      ...(worker !== undefined && { worker }),
+      environment,
     },
     (failure) => failures.push(failure),
   );

@@ -20,8 +20,8 @@ export interface SeedsOptions extends Omit<Task, "mode" | "seed"> {
   readonly mode: (seed: number) => Mode;
   /** Whether to start no more seeds after a violation. */
   readonly stopAtFirst?: boolean;
-  /** Path of the program that runs the seeds. Default: `worker.ts` of this build. */
-  readonly worker?: string;
+  /** Further environment variables of the processes. */
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 export const seedsFrom = (first: number, count: number): number[] =>
@@ -33,7 +33,7 @@ function* countFrom(first: number): Generator<number> {
 
 /** Runs seeds in `processes` processes. Calls `onFailure` for each violation. */
 export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failure) => void): Promise<Total> {
-  const { seeds, variants = [{}], processes, mode, stopAtFirst = false, worker = WORKER, onRun, ...plan } = options;
+  const { seeds, variants = [{}], processes, mode, stopAtFirst = false, environment = {}, onRun, ...plan } = options;
   const startMs = performance.now();
   const tally = emptyTally();
   const progress = showProgressBar("seeds");
@@ -49,7 +49,8 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
   const work = async (): Promise<void> => {
     const child = new WorkerProcess<SeedCalls>({
       name: "a simulation",
-      program: worker,
+      program: WORKER,
+      environment,
       nodeArguments: ["--max-semi-space-size=32"],
     });
     try {

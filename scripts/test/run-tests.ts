@@ -2,10 +2,9 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { run } from "node:test";
-import { fileURLToPath } from "node:url";
 import { withoutCloud } from "../../test/support/without-cloud.ts";
 import { shareCompileCache } from "../lib/compile-cache.ts";
-import { locatedFiles, testFilesIn, writeProgram } from "./group-program.ts";
+import { locatedFiles, ROOT, testFilesIn, writeProgram } from "./group-program.ts";
 import { groupsOf, isSlow } from "./groups.ts";
 import { HEAVY_TESTS } from "./heavy-tests.ts";
 import { TestReport } from "./test-report.ts";
@@ -24,7 +23,6 @@ export interface TestSelection {
   readonly timeoutMsPerFile?: number;
 }
 
-const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** Many tests wait for timers or other processes, so one process for each core would leave the cores partly idle. */
 const PROCESSES = Math.min(availableParallelism() + 1, 8);
 

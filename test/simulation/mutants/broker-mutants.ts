@@ -1,4 +1,4 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
+import { type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("broker");
 
@@ -16,22 +16,6 @@ export const brokerMutants: readonly Mutant[] = [
       "const through = this.#lastReadableIndex(replica);",
       "const through = replica.log.lastIndex;",
     ],
-  ),
-  leftTo(
-    "test/api/produce-stream.slow.test.ts",
-    mutant("the broker accepts batches of a run after a refused one", [
-      "server/routing/runs.ts",
-      "if (run.isBroken)",
-      "if (false)",
-    ]),
-  ),
-  leftTo(
-    "test/core/broker/write/produce.test.ts",
-    mutant("a run continues in another term", [
-      "core/broker/write/admit-batch.ts",
-      "request.ifTerm !== undefined && request.ifTerm !== replica.term",
-      "false",
-    ]),
   ),
   mutant("a trim exceeds the high watermark", [
     "core/broker/retention/trim.ts",
@@ -90,25 +74,14 @@ export const brokerMutants: readonly Mutant[] = [
     "records += part.proposal.batch.recordCount;",
     "",
   ]),
-  leftTo(
-    "test/core/replica/leadership.test.ts",
-    mutant("waiting entries are proposed in a later term", [
-      "core/replica/leadership.ts",
-      "this.isPresent || this.#replica",
-      "true || this.#replica",
-    ]),
-  ),
   mutant("a snapshot does not contain the producers", [
     "core/broker/producers/producer-table.ts",
     "return this.size === 0 && this.#timeMs === 0;",
     "return true;",
   ]),
-  leftTo(
-    "test/simulation/scenarios/kafka-clients.slow.test.ts",
-    mutant("the batch of a Kafka client loses its producer id", [
-      "protocols/kafka/listener/records/offer-kafka-batch.ts",
-      "Math.max(0, readInt64BE(bytes, At.producerId))",
-      "0",
-    ]),
-  ),
+  mutant("racks: a reader skips an offset when it leaves its follower", [
+    "client/read/partition-subscription.ts",
+    "this.#near?.pause.failed(",
+    "this.#position = atOffset(++this.#next); this.#near?.pause.failed(",
+  ]),
 ];

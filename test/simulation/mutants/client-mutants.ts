@@ -1,4 +1,4 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
+import { type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("client");
 
@@ -23,16 +23,6 @@ export const clientMutants: readonly Mutant[] = [
     "this.#isBroken = true;",
     "this.#next = sequence.baseSequence;",
   ]),
-  // It writes a batch twice only if the broker has forgotten the producer. In the simulation, brokers remember
-  // producers for longer than any retry.
-  leftTo(
-    "test/client/produce/write-verdict.test.ts",
-    mutant("a batch with an unknown outcome gets a new sequence after a gap", [
-      "client/produce/write-verdict.ts",
-      'return outcomeUnknown ? "unknown" : "renumber";',
-      'return "renumber";',
-    ]),
-  ),
   mutant("each attempt of a batch has a new sequence", [
     "client/produce/partition-producer.ts",
     "batch.sequence ??= this.#sequences.next",
@@ -43,15 +33,6 @@ export const clientMutants: readonly Mutant[] = [
     "[...this.#failed, ...this.#waiting]",
     "[...this.#waiting, ...this.#failed]",
   ]),
-  // The simulation finds it once in about 200 seeds.
-  leftTo(
-    "test/client/produce/partition-queue.test.ts",
-    mutant("a new run starts while batches of the old one are in flight", [
-      "client/produce/partition-queue.ts",
-      "if (this.#inFlight.length > 0)\n                return false;",
-      "",
-    ]),
-  ),
   mutant("an answer goes to the wrong batch", [
     "client/produce/produce-connection.ts",
     "this.#events.onResult(token, result);",

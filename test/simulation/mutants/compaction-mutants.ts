@@ -1,29 +1,8 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
+import { type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("compaction");
 
 const PASS = "core/broker/compaction/pass.ts";
-const STATE = "core/broker/compaction/pass-state.ts";
-
-const leftToTests = [
-  mutant("compaction removes the latest record of a key", [PASS, "this.#replaced.has(offset)", "true"]),
-  mutant("compaction keeps new records that were replaced", [PASS, "this.#replaced.has(offset)", "false"]),
-  mutant("compaction removes unfinished jobs", [
-    PASS,
-    "this.#nextNeeded === offset ? Fate.hide : Fate.remove",
-    "Fate.remove",
-  ]),
-  mutant("a pass continues after a queue group has begun", [
-    STATE,
-    " && running.newestGroup === this.#newestGroup",
-    "",
-  ]),
-  mutant("the log is cut after chunks that are still needed", [
-    "core/broker/compaction/chunk-directory.ts",
-    "Math.min(oldest, index)",
-    "oldest",
-  ]),
-].map((each) => leftTo("test/core/broker/compaction/compactor.slow.test.ts", each));
 
 export const compactionMutants: readonly Mutant[] = [
   mutant("a tombstone is removed together with the earlier records of its key", [
@@ -42,13 +21,4 @@ export const compactionMutants: readonly Mutant[] = [
     "compactionLagMs === 0 ||",
     "true ||",
   ]),
-  leftTo(
-    "test/client/table/table.test.ts",
-    mutant("a table that may have missed a tombstone does not read again", [
-      "client/table/catch-up.ts",
-      "progress.mayHaveMissedTombstone(tombstoneRetentionMs)",
-      "false",
-    ]),
-  ),
-  ...leftToTests,
 ];

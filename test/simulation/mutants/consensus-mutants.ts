@@ -3,6 +3,8 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
 const mutant = mutantsOf("consensus");
 const SLEEP = "test/core/consensus/reads-and-sleep.test.ts";
 const SCENARIOS = "test/core/consensus/election.test.ts";
+const IN_STEP = "test/core/consensus/in-step.test.ts";
+const RACKS = "test/simulation/scenarios/racks.slow.test.ts";
 
 /**
  * Mistakes that only cost availability, or that need a reconfiguration of a damaged replica set. Scenarios find them.
@@ -88,6 +90,50 @@ export const consensusMutants: readonly Mutant[] = [
       "core/consensus/replication.ts",
       "match < commit ? match : commit",
       "commit",
+    ]),
+  ),
+  leftTo(
+    RACKS,
+    mutant("racks: a follower that lags serves", ["core/consensus/state.ts", "!following.isLagging &&", ""]),
+  ),
+  leftTo(
+    IN_STEP,
+    mutant("racks: a follower in doubt serves", [
+      "core/consensus/state.ts",
+      "&& doubt === undefined && following",
+      "&& following",
+    ]),
+  ),
+  leftTo(
+    IN_STEP,
+    mutant("racks: a follower serves while it installs a snapshot", [
+      "core/consensus/state.ts",
+      "undefined && following.installing === undefined",
+      "undefined",
+    ]),
+  ),
+  leftTo(
+    IN_STEP,
+    mutant("racks: a follower serves although its link to the leader is broken", [
+      "core/consensus/state.ts",
+      "leader === null || following.isSuspect",
+      "leader === null",
+    ]),
+  ),
+  leftTo(
+    IN_STEP,
+    mutant("racks: a follower forgets its lag when its readers leave", [
+      "core/consensus/replication.ts",
+      "progress.hadReaders",
+      "progress.hasReaders",
+    ]),
+  ),
+  leftTo(
+    RACKS,
+    mutant("racks: commits wait for the next heartbeat", [
+      "core/consensus/replication.ts",
+      "!member.hasReaders &&",
+      "",
     ]),
   ),
 ];

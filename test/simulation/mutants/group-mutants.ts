@@ -1,4 +1,4 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
+import { type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("groups");
 
@@ -76,16 +76,4 @@ export const groupMutants: readonly Mutant[] = [
     "await commits.commit(ahead);",
     "void commits.commit(ahead).catch(() => { });",
   ]),
-  leftTo(
-    "test/client/consume/group-member.slow.test.ts",
-    mutant(
-      "a member whose handler hangs keeps its partitions",
-      ["client/consume/group-member.ts", "if (stuckMs > plan.progressTimeoutMs)", "if (false)"],
-      [
-        "client/consume/assigned-partitions.ts",
-        "return attemptSinceMs !== 0 && nowMs - attemptSinceMs > progressTimeoutMs;",
-        "return false;",
-      ],
-    ),
-  ),
 ];

@@ -3,7 +3,7 @@ export interface Mutant {
   readonly part: Part;
   readonly name: string;
   readonly edits: readonly Edit[];
-  /** The test that finds the mistake, if the simulation finds it too seldom or not at all. */
+  /** Only in consensus and storage: the test that finds the mistake, if the simulation seldom or never does. */
   readonly leftTo?: string;
   /** The features of the mixed runs that find it. Without them, the workload of its part runs. */
   readonly mix?: readonly string[];
@@ -33,7 +33,6 @@ export const PARTS = [
   "rocketmq",
   "jobs",
   "operations",
-  "streams",
   "tiers",
   "growth",
   "kafka",

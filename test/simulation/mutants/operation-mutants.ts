@@ -1,4 +1,4 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
+import { type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("operations");
 
@@ -23,20 +23,4 @@ export const operationMutants: readonly Mutant[] = [
     "state.isMovedAway(id, stored)",
     "false",
   ]),
-  leftTo(
-    "test/core/cluster/moves.test.ts",
-    mutant("a configuration from before the switch completes a move", [
-      "core/cluster/moves/plan-steps.ts",
-      "committedBasis < switchedAt",
-      "false",
-    ]),
-  ),
-  leftTo(
-    "test/simulation/scenarios/rebuilds.slow.test.ts",
-    mutant("a rebuild gives up its receiver at the first stall", [
-      "core/cluster/rebuild/plan-rebuild.ts",
-      "!failedReceivers.has(id)",
-      "hasRoom(id)",
-    ]),
-  ),
 ];

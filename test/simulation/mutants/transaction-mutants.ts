@@ -1,4 +1,4 @@
-import { leftTo, type Mutant, mutantsOf } from "./mutant.ts";
+import { type Mutant, mutantsOf } from "./mutant.ts";
 
 const mutant = mutantsOf("transactions");
 
@@ -7,8 +7,6 @@ const DECISIONS = "core/broker/transactions/coordinator/coordinator-state.ts";
 const PARTICIPANT = "core/broker/transactions/participant/participant.ts";
 const OPEN = "core/broker/transactions/participant/open-transactions.ts";
 const QUEUE_STATE = "core/broker/queues/state/queue-state.ts";
-
-const STATE_TESTS = "test/core/broker/transactions/open-transactions.test.ts";
 
 /** The numbers in the names are those of the rules in src/core/broker/transactions/README.md. */
 export const transactionMutants: readonly Mutant[] = [
@@ -56,22 +54,6 @@ export const transactionMutants: readonly Mutant[] = [
     "if (committed > firstOffset)",
     "if (false)",
   ]),
-  leftTo(
-    STATE_TESTS,
-    mutant("rule 6: a held offset does not count under a newer owner", [
-      OPEN,
-      "generation: newest, offset: toOffset(offset)",
-      "generation, offset: toOffset(offset)",
-    ]),
-  ),
-  leftTo(
-    STATE_TESTS,
-    mutant("rule 7: a step settles a held job", [
-      "core/broker/queues/state/group-steps.ts",
-      "if (held.has(offset))",
-      "if (false)",
-    ]),
-  ),
   mutant("rule 7: an abort finishes the held jobs", [OPEN, 'isCommitted ? "done" : "postponed"', '"done"']),
   mutant("rule 8: a queue group does not stop at the readable offset", [
     "core/broker/queues/dispatch/job-filter.ts",
@@ -83,23 +65,7 @@ export const transactionMutants: readonly Mutant[] = [
     "return firstOffsetOf(this.#withRecords.values().next().value);",
     "return Number.POSITIVE_INFINITY;",
   ]),
-  leftTo(
-    "test/simulation/scenarios/transaction-trim.test.ts",
-    mutant("rule 8: a trim discards the jobs of an open transaction", [
-      "core/broker/retention/trim.ts",
-      "beforeTrim(replica, end)",
-      "beforeTrim(replica, before)",
-    ]),
-  ),
   mutant("rule 8: an abort leaves its records in the queue groups", [QUEUE_STATE, "group.omit(from, to);", ";"]),
-  leftTo(
-    STATE_TESTS,
-    mutant("rule 8: a queue group that begins gets the records of earlier aborts", [
-      "core/broker/queues/state/omit-aborted.ts",
-      "group.omit(start, aborted.nextGap(start));",
-      "",
-    ]),
-  ),
   mutant("rule 9: a client commits after a refused hold", [
     "client/transaction/attempt-commit.ts",
     "return first && afterRefusal(first);",

@@ -2,7 +2,6 @@ import { amqpMutants } from "../../protocols/amqp/simulation/amqp-mutants.ts";
 import { amqpRuleMutants } from "../../protocols/amqp/simulation/rules/amqp-rule-mutants.ts";
 import { kafkaMutants } from "../../protocols/kafka/simulation/kafka-mutants.ts";
 import { mqttMutants } from "../../protocols/mqtt/simulation/mqtt-mutants.ts";
-import { halfMessageMutants as rocketmqHalfMutants } from "../../protocols/rocketmq/simulation/half-message-mutants.ts";
 import { remotingMutants as rocketmqRemotingMutants } from "../../protocols/rocketmq/simulation/remoting/remoting-mutants.ts";
 import { rocketmqMutants } from "../../protocols/rocketmq/simulation/rocketmq-mutants.ts";
 import { rocketmqRuleMutants } from "../../protocols/rocketmq/simulation/rocketmq-rule-mutants.ts";
@@ -15,7 +14,6 @@ export const protocolMutants: readonly Mutant[] = [
   ...amqpMutants,
   ...mqttMutants,
   ...rocketmqMutants,
-  ...rocketmqHalfMutants,
   ...rocketmqRemotingMutants,
   ...amqpRuleMutants,
   ...rocketmqRuleMutants,

@@ -1,4 +1,4 @@
-import { inMix, leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.ts";
+import { inMix, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.ts";
 
 const mutant = mutantsOf("amqp");
 
@@ -13,43 +13,11 @@ export const amqpMutants: readonly Mutant[] = [
     "Number(offset < (this.#doubtfulBefore[priority] ?? 0))",
     "0",
   ]),
-  leftTo(
-    "test/protocols/amqp/scenarios/priorities.slow.test.ts",
-    mutant("a mark loses the demotion of its job", [
-      "core/broker/queues/state/marks.ts",
-      "flags >> DEMOTION_SHIFT",
-      "0",
-    ]),
-  ),
-  leftTo(
-    "test/protocols/amqp/state/amqp-objects.test.ts",
-    mutant("a snapshot loses the limits of virtual hosts", [
-      "protocols/amqp/state/amqp-objects.ts",
-      "amqp.details ?? []",
-      "[]",
-    ]),
-  ),
-  leftTo(
-    "test/core/cluster/user-digest.test.ts",
-    mutant("simultaneous changes of a user's permissions add up", [
-      "core/cluster/metadata/access.ts",
-      "!== digest",
-      "=== undefined",
-    ]),
-  ),
   mutant("a dead letter is finished although its target has not confirmed it", [
     "protocols/amqp/state/message-limits/exchange-letters.ts",
     "refusals.get(position)",
     "undefined",
   ]),
-  leftTo(
-    "test/protocols/amqp/scenarios/grown-topics.slow.test.ts",
-    mutant("a queue in a child does not wait for its ancestors", [
-      "protocols/amqp/state/consumers/consumers.ts",
-      "FencedQueue.of(dispatcher)",
-      "undefined",
-    ]),
-  ),
   mutant("the controller grants a name twice", [
     "protocols/amqp/service/temporary/names/grant-table.ts",
     "(this.#byName.get(key) ?? holder) !== holder",

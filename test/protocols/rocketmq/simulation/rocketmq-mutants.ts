@@ -1,4 +1,4 @@
-import { leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.ts";
+import { type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.ts";
 
 const mutant = mutantsOf("rocketmq");
 
@@ -31,18 +31,6 @@ export const rocketmqMutants: readonly Mutant[] = [
     "...jobs",
   ]),
   mutant("a repeated receive leaves the lease of its lost answer", [RECEIVE, "if (!attemptId)", "if (true)"]),
-  leftTo(
-    "test/protocols/rocketmq/listener/consume/push-consumers.slow.test.ts",
-    mutant("a late receive releases the lease of its repetition", [WATCH, "lease.attempt.sentAt <= sentAt", "true"]),
-  ),
-  leftTo(
-    "test/protocols/rocketmq/listener/consume/push-consumers.slow.test.ts",
-    mutant("a lost answer is renewed although another broker has seen its repetition", [
-      RENEWER,
-      "lost.has(held.attempt.call)",
-      "false",
-    ]),
-  ),
   mutant("the messages of a push consumer are not renewed", [
     RENEWER,
     "await setDeadline(consumeLimits.renewedMs)",

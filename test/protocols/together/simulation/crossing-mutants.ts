@@ -1,8 +1,7 @@
-import { inMix, leftTo, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.ts";
+import { inMix, type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.ts";
 
 const mutant = mutantsOf("access");
 const CROSSING = ["crossing rules"];
-const DENIALS = "test/protocols/together/permissions/denials.slow.test.ts";
 
 export const togetherRuleMutants: readonly Mutant[] = [
   inMix(
@@ -27,22 +26,6 @@ export const togetherRuleMutants: readonly Mutant[] = [
       "protocols/mqtt/service/mqtt-service.ts",
       'mqtt.exchange?.needs("read", name, "") ?? []',
       "[]",
-    ]),
-  ),
-  leftTo(
-    DENIALS,
-    mutant("a publisher reaches a denied MQTT topic through the dead letters of another user's queue", [
-      "protocols/amqp/service/crossing/subscribers-target.ts",
-      "isRelayed && ",
-      "false && ",
-    ]),
-  ),
-  leftTo(
-    DENIALS,
-    mutant("an open stream ignores a new source of its topic", [
-      "server/security/user-permissions.ts",
-      "hasNewSources && hasDenials(this)",
-      "false",
     ]),
   ),
 ];

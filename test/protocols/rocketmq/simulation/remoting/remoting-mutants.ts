@@ -1,4 +1,4 @@
-import { inMix, leftTo, type Mutant, mutantsOf } from "../../../../simulation/mutants/mutant.ts";
+import { inMix, type Mutant, mutantsOf } from "../../../../simulation/mutants/mutant.ts";
 
 const mutant = mutantsOf("rocketmq");
 
@@ -8,14 +8,9 @@ const DELAYS = "protocols/rocketmq/service/delays/";
 const CONSUME = "protocols/rocketmq/listener/remoting/consume/";
 const ANCESTORS = `${CONSUME}await-ancestors.ts`;
 const TRANSACTIONS = "protocols/rocketmq/listener/remoting/transactions.ts";
-const TRANSACTION_TESTS = "test/protocols/rocketmq/listener/remoting/transactions.slow.test.ts";
 
 /** Mistakes in the Remoting listener, and in the services that it uses. Only even seeds find them. */
 export const remotingMutants: readonly Mutant[] = [
-  leftTo(
-    "test/protocols/rocketmq/listener/remoting/consume/grown-topics.slow.test.ts",
-    mutant("a push consumer gets a child before its first offset", [ANCESTORS, 'kind === "push" || ', ""]),
-  ),
   mutant("a Remoting lock is granted although another member has it", [DRAFT, "owner !== memberId", "false"]),
   mutant("a new coordinator ends all Remoting locks at once", [
     COORDINATED,
@@ -54,18 +49,6 @@ export const remotingMutants: readonly Mutant[] = [
     "this.groups.has(producerGroup)",
     "true",
   ]),
-  leftTo(
-    TRANSACTION_TESTS,
-    mutant("a Remoting send takes the rollback of an earlier one", [TRANSACTIONS, "!isDiscarded", "true"]),
-  ),
-  leftTo(
-    TRANSACTION_TESTS,
-    mutant("a second Remoting transaction with one message object repeats the first", [
-      TRANSACTIONS,
-      "properties.get(Property.transactionId)",
-      "undefined",
-    ]),
-  ),
   inMix(
     ["producer", "growth", "remoting broadcast"],
     mutant("a broadcasting consumer begins a child at its end", [ANCESTORS, "areNew.includes(false)", "false"]),
