@@ -34,15 +34,6 @@ install_postgresql() {
 # Debian's Python cannot create a virtual environment without this package.
 install_python() { python3 -c 'import ensurepip' 2> /dev/null || apt_install python3-venv; }
 
-# Puts this major version of Node first on the PATH. Fails if it cannot be installed.
-install_node() {
-  [[ "$(node --version)" != "v$1."* ]] || return 0
-  [ -x "$tools/node-$1/bin/node" ] ||
-    micromamba create -yq -p "$tools/node-$1" -c conda-forge "nodejs=$1" > /dev/null ||
-    { lacks "Node $1" && return 1; }
-  export PATH="$tools/node-$1/bin:$PATH"
-}
-
 # An S3 server for the tests of backups and of tiered storage.
 install_minio() {
   export PATH="$PATH:$tools/minio/bin"

@@ -1,5 +1,5 @@
 # Chooses, runs and times the steps of .ci/run, which defines each step as a function
-# and lists them in `always` and `long_suites`. It names one of `always` in `background`.
+# and lists them in `always`. It names one of them in `background`.
 
 times=()
 
@@ -7,19 +7,15 @@ usage() {
   cat << TEXT
 .ci/run                      what must pass before a change lands: ${always[*]}
 .ci/run STEP…                only these steps
-.ci/run --release [SUITE…]   all steps and long suites. It takes hours, and resumes where it was interrupted.
-                             The suite ci stands for the steps
 npm run suite                lists the long suites
 TEXT
 }
-
-refuse_options() { [ $# = 0 ] || { echo "the suite $current has no options, but got $*" >&2 && return 2; }; }
 
 step() {
   current=$1 start=$SECONDS
   printf '\n== %s\n' "$1"
   if [ -z "${background_pid-}" ]; then
-    "$@"
+    "$1"
   elif [ "$1" = "$background" ]; then
     finish_background
   else
@@ -68,21 +64,17 @@ print_times() {
 }
 
 run_steps() {
-  local name chosen=()
+  local name chosen=("$@")
   case "${1-}" in
     "") chosen=("${always[@]}") ;;
     --help) usage && return ;;
-    --release) exec node scripts/suite/main.ts "$@" ;;
   esac
-  # The arguments after -- are the options of the chosen suites.
-  while [ $# != 0 ] && [ "$1" != -- ]; do chosen+=("$1") && shift; done
-  [ $# = 0 ] || shift
   for name in "${chosen[@]}"; do
-    [[ " ${always[*]} ${long_suites[*]} " == *" $name "* ]] ||
+    [[ " ${always[*]} " == *" $name "* ]] ||
       { printf 'there is no step or option %s\n\n%s\n' "$name" "$(usage)" >&2 && return 2; }
   done
   trap 'stop_background; print_times' EXIT
   step build
   [[ "${chosen[*]} " != "${always[*]} "* ]] || start_background
-  for name in "${chosen[@]}"; do step "$name" "$@"; done
+  for name in "${chosen[@]}"; do step "$name"; done
 }

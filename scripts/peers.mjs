@@ -1,31 +1,24 @@
-// `npm run test:peers`: installs the packed package beside the oldest version that each peer range accepts, and runs
-// test/peers there. It then runs test/client/outbox/libraries beside the database libraries whose transactions the
-// outbox accepts.
+// Part of `npm run suite packages installed`: installs the packed package beside the oldest version that each peer
+// range accepts, and runs test/peers there. It then runs test/client/outbox/libraries beside the database libraries
+// whose transactions the outbox accepts.
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { readCommandLine } from "./lib/command-line.ts";
 import { packedProject } from "./lib/packed-project.mjs";
 import { root, run } from "./lib/project.mjs";
 
 /** Long enough for a busy machine. */
 const TIMEOUT_MS = 300_000;
 /**
- * The versions that replace those of test/client/outbox/libraries/package.json in further runs before a release: the
- * oldest accepted ones, and the next ones.
+ * The versions that replace those of test/client/outbox/libraries/package.json in further runs: the oldest accepted
+ * ones, and the next ones.
  */
 const OTHER_LIBRARIES = [
   "prisma@6.16.0 @prisma/client@6.16.0 @prisma/adapter-pg@6.16.0 drizzle-orm@0.36.0 " +
     "postgres@3.4.12 kysely@0.27.0 knex@2.5.0 typeorm@0.3.20",
   "drizzle-orm@1.0.0-rc.6",
 ];
-
-readCommandLine(
-  "npm run test:peers\n\nTests the packed package with the oldest accepted version of each peer dependency, " +
-    "and with database libraries. Has no options.",
-);
-await import("./build.mjs");
 
 const { peerDependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 // An application has one version of all packages of Nest.
@@ -41,7 +34,7 @@ const peers = packedProject(join(root, "test", "peers"), oldest);
 runIn(peers, ["--test-reporter=spec", "oldest-peers.mjs"]);
 
 testLibraries([]);
-if (process.env.TEST_THOROUGH === "1") for (const versions of OTHER_LIBRARIES) testLibraries(versions.split(" "));
+for (const versions of OTHER_LIBRARIES) testLibraries(versions.split(" "));
 
 /** @param {readonly string[]} versions */
 function testLibraries(versions) {
@@ -73,7 +66,7 @@ function runIn(project, args, variables = {}) {
   const env = {
     ...process.env,
     ...variables,
-    POSTGRES_SERVER_MODULE: pathToFileURL(join(root, "dist", "test", "support", "postgres-server.js")).href,
+    POSTGRES_SERVER_MODULE: pathToFileURL(join(root, "test", "support", "postgres-server.ts")).href,
   };
   const { status } = spawnSync(process.execPath, args, { cwd: project, env, stdio: "inherit", timeout: TIMEOUT_MS });
   if (status !== 0) process.exit(status ?? 1);

@@ -10,20 +10,15 @@ import { checksumsOf } from "./release/checksums.mjs";
 import { checkInstalled, installInto, installWithPnpm } from "./release/installations.mjs";
 import { packClient, packQuire } from "./release/pack.mjs";
 import { installWheel, packPython } from "./release/python.mjs";
-import { findHelm, findNode, outputOf, refuse } from "./release/tools.mjs";
+import { findHelm, outputOf, refuse } from "./release/tools.mjs";
 
-const NODE_MAJORS = [20, 22, 24, 26];
 const OUTPUT = join(root, "dist", "release");
-const USAGE = `npm run release -- [--node PROGRAM]...
+const USAGE = `npm run release
 
 Makes both npm packages, the Python package, the source of the image, the Helm chart and the Debian package in
-dist/release, and checks them on Node ${NODE_MAJORS.join(", ")}. Publishes nothing.
+dist/release, and checks them. Publishes nothing.`;
 
-  --node PROGRAM  an installed release of Node; micromamba downloads the others`;
-
-const { values } = readCommandLine(USAGE, { options: { node: { type: "string", multiple: true, default: [] } } });
-for (const node of values.node)
-  if (outputOf(node, "--version") === undefined) refuse(`--node ${node} does not run; pass the path of a program node`);
+readCommandLine(USAGE);
 const changes = outputOf("git", "-C", root, "status", "--short");
 if (changes !== "")
   refuse(
@@ -33,7 +28,6 @@ if (changes !== "")
 if (outputOf("dpkg-deb", "--version") === undefined)
   refuse("dpkg-deb is missing; make the release on Debian or Ubuntu");
 const commit = outputOf("git", "-C", root, "rev-parse", "HEAD");
-const nodes = NODE_MAJORS.map((major) => findNode(major, values.node));
 const helm = findHelm();
 const { version } = readManifest();
 
@@ -80,10 +74,8 @@ run("diff", [
   ...[both, fromGit].map((project) => join(project, "node_modules", "quiremq")),
 ]);
 
-for (const node of nodes) {
-  console.log(`== Node ${outputOf(node, "--version")}`);
-  checkInstalled(node, { client, both, programs: [join(work, "debian/usr/bin/quire")] });
-}
+console.log("== the installed packages");
+checkInstalled({ client, both, programs: [join(work, "debian/usr/bin/quire")] });
 
 console.log("== the first programs, with each kind of installation");
 const pnpm = installWithPnpm(work, tarballs);

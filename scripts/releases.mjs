@@ -1,11 +1,11 @@
-// `npm run suite releases`: installs the packed package like a user, and runs the examples and tests of each release
-// against it.
+// `npm run suite packages last-release`: installs the packed package like a user, and runs the examples and tests of
+// the last release against it.
 import { join } from "node:path";
 import { readCommandLine } from "./lib/command-line.ts";
 import { packedProject } from "./lib/packed-project.mjs";
 import { root } from "./lib/project.mjs";
 
-const USAGE = `npm run suite releases -- [PART_OF_A_PATH …]
+const USAGE = `npm run suite packages last-release -- [PART_OF_A_PATH …]
 
 Runs the examples and the public-API tests of each release, from the git history, against the installed package.
 With parts of paths, such as 0.2.0/client, runs only the matching files.`;

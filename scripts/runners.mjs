@@ -1,15 +1,12 @@
-// `npm run test:runners`: installs the packed package into a new project, like a user, and runs a test with a test
-// cluster in node:test, Vitest and Jest. Before that, it runs the checks of a release on both packages, with this
-// release of Node only.
+// Part of `npm run suite packages installed`: installs the packed packages into a new project, like a user, and runs a
+// test with a test cluster in node:test, Vitest and Jest. `npm run release` has the other checks of the packages.
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { readCommandLine } from "./lib/command-line.ts";
 import { packedProject } from "./lib/packed-project.mjs";
 import { root } from "./lib/project.mjs";
-import { checkInstalled, installInto } from "./release/installations.mjs";
-import { packClient, packQuire } from "./release/pack.mjs";
+import { packClient } from "./release/pack.mjs";
 
 /** Long enough for a busy machine. */
 const TIMEOUT_MS = 120_000;
@@ -22,20 +19,9 @@ const RUNNERS = {
   "Jest with ES modules": ["--experimental-vm-modules", ...JEST, "jest-module"],
 };
 
-readCommandLine(
-  "npm run test:runners\n\nChecks both packed packages, and runs a test with them in node:test, Vitest and Jest. " +
-    "Has no options.",
-);
-await import("./build.mjs");
-
 const work = mkdtempSync(join(tmpdir(), "quire-runners-"));
 process.on("exit", () => rmSync(work, { recursive: true, force: true }));
 const client = await packClient(work);
-checkInstalled(process.execPath, {
-  client: installInto(join(work, "client"), [client]),
-  both: installInto(join(work, "both"), [client, packQuire(work)]),
-  programs: [],
-});
 
 const project = packedProject(join(root, "test", "testing", "runners"), [client]);
 const manual = readFileSync(join(root, "docs", "build", "testing.md"), "utf8");

@@ -32,10 +32,9 @@ export function installWithPnpm(work, { client, quire }) {
 }
 
 /**
- * @param {string} node the program of the release of Node to check
  * @param {{ client: string, both: string, programs: readonly string[] }} installations see
  *   test/release/check-installed.ts
  */
-export function checkInstalled(node, installations) {
-  run(node, ["--test-reporter=spec", "test/release/check-installed.ts", JSON.stringify(installations)]);
+export function checkInstalled(installations) {
+  run(process.execPath, ["--test-reporter=spec", "test/release/check-installed.ts", JSON.stringify(installations)]);
 }

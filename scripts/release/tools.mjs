@@ -1,4 +1,4 @@
-// Finds the programs that a release needs. Missing ones come from conda-forge, and are kept in the user's cache.
+// Finds the programs that a release needs.
 import { spawnSync } from "node:child_process";
 import { homedir } from "node:os";
 import { join } from "node:path";
@@ -12,34 +12,18 @@ export function outputOf(program, ...args) {
   return status === 0 ? stdout.trim() : undefined;
 }
 
-/** @param {number} major @param {readonly string[]} given */
-export function findNode(major, given) {
-  const fits = (/** @type {string} */ program) => outputOf(program, "--version")?.startsWith(`v${major}.`);
-  const cached = join(CACHE, `node-${major}`, "bin", "node");
-  return (
-    [...given, process.execPath, cached].find(fits) ??
-    install(cached, `nodejs=${major}`, `Node ${major} is missing; pass its program with --node`)
-  );
-}
-
+/** Downloads a missing Helm from conda-forge, and keeps it in the user's cache. */
 export function findHelm() {
-  const cached = join(CACHE, "helm", "bin", "helm");
-  return (
-    ["helm", cached].find((program) => outputOf(program, "version")) ??
-    install(cached, "kubernetes-helm", "helm is missing; put it on the PATH")
-  );
-}
-
-/** @param {string} program @param {string} condaPackage @param {string} problem */
-function install(program, condaPackage, problem) {
+  const folder = join(CACHE, "helm");
+  const cached = join(folder, "bin", "helm");
+  const found = ["helm", cached].find((program) => outputOf(program, "version"));
+  if (found !== undefined) return found;
   if (outputOf("micromamba", "--version") === undefined)
-    refuse(`${problem}, or install micromamba, which downloads it`);
-  run(
-    "micromamba",
-    ["create", "--yes", "--prefix", join(program, "..", ".."), "--channel", "conda-forge", condaPackage],
-    { quiet: true },
-  );
-  return program;
+    refuse("helm is missing; put it on the PATH, or install micromamba, which downloads it");
+  run("micromamba", ["create", "--yes", "--prefix", folder, "--channel", "conda-forge", "kubernetes-helm"], {
+    quiet: true,
+  });
+  return cached;
 }
 
 /** @param {string} message */

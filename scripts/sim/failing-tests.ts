@@ -18,8 +18,7 @@ export async function failsTests(part: string, environment = {}): Promise<boolea
   try {
     const group = { files: locatedFiles(ROOT, files), timeoutMsPerFile: TIMEOUT_MS_PER_FILE };
     const tests = spawn(process.execPath, ["--test-reporter=tap", writeProgram(scratch, group)], {
-      // The ordinary cases must find a mistake. All cases of a release would take longer than the timeout.
-      env: { ...process.env, ...environment, TMPDIR: scratch, TEST_THOROUGH: undefined },
+      env: { ...process.env, ...environment, TMPDIR: scratch },
       stdio: ["ignore", "pipe", "ignore"],
       // Also ends a process that is stuck in a loop.
       timeout: 1.5 * TIMEOUT_MS_PER_FILE,

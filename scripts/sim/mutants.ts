@@ -3,7 +3,6 @@ import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
 import { ALL_MUTANTS } from "../../test/simulation/mutants/all-mutants.ts";
 import { type Mutant, PARTS } from "../../test/simulation/mutants/mutant.ts";
-import { shareCompileCache } from "../lib/compile-cache.ts";
 import { failsTests } from "./failing-tests.ts";
 import { environmentWith } from "./plant-mutant.ts";
 import { runSeeds, seedsFrom } from "./run-seeds.ts";
@@ -19,13 +18,9 @@ const options = await yargs(hideBin(process.argv))
   .scriptName("npm run suite mutants --")
   .usage(HELP)
   .options({
-    only: {
-      type: "string",
-      requiresArg: true,
-      describe: `Only mistakes with this text in their name, or in this part: ${PARTS.join(", ")}`,
-    },
+    part: { choices: PARTS, requiresArg: true, describe: "Only the mistakes in this part" },
+    only: { type: "string", requiresArg: true, default: "", describe: "Only mistakes with this text in their name" },
     mixed: { type: "boolean", default: false, describe: "Only mistakes that mixed runs must find" },
-    except: { type: "string", requiresArg: true, describe: "Leave out the mistakes in this part" },
     "changed-by": {
       type: "string",
       array: true,
@@ -41,7 +36,7 @@ const options = await yargs(hideBin(process.argv))
     minutes: { type: "number", requiresArg: true, default: 0.5, describe: "Simulated time with faults in each run" },
     processes: { type: "number", requiresArg: true, default: 2, describe: "Number of processes" },
   })
-  .example("$0 --only storage --processes 2", "mistakes in the storage")
+  .example("$0 --changed-by HEAD", "the mistakes in the files of the last commit")
   .strict()
   .version(false)
   .parseAsync();
@@ -54,15 +49,14 @@ interface Finding {
   readonly seed?: number;
 }
 
-const { only, mixed, except, seeds, minutes, processes } = options;
+const { only, mixed, seeds, minutes, processes } = options;
 const changed = options["changed-by"] && new Set(options["changed-by"].flatMap(filesOf));
-const isPart = PARTS.some((part) => part === only);
-const chosen = ALL_MUTANTS.filter(({ part, name }) => (isPart ? part === only : name.includes(only ?? "")))
-  .filter(({ part }) => part !== except)
+const chosen = ALL_MUTANTS.filter(({ name }) => name.includes(only))
+  .filter(({ part }) => options.part === undefined || part === options.part)
   .filter(({ edits }) => changed === undefined || edits.some(({ file }) => changed.has(file)))
   .filter(({ mix }) => !mixed || mix !== undefined);
 if (chosen.length === 0) {
-  console.error(`no mistake and no part has the name ${JSON.stringify(only)}; the parts are ${PARTS.join(", ")}`);
+  console.error("no mistake fits these options");
   process.exit(2);
 }
 const findings: Finding[] = [];
@@ -72,7 +66,6 @@ const soundRuns = new Map<string, Promise<boolean>>();
 const searches = Math.min(processes, chosen.length);
 const unstarted = chosen.values();
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
-shareCompileCache();
 await Promise.all(Array.from({ length: searches }, search));
 printResults();
 

@@ -1,14 +1,15 @@
 /** Decides what a release still has to run, and describes its results. */
 import { table } from "../docs/page.ts";
+import { COMPILE_CACHE } from "../lib/compile-cache.ts";
 import type { Suite } from "./suites.ts";
 
 /** The name of the steps of an ordinary `.ci/run`. */
-export const CI = "ci";
+const CI = "ci";
 
-/** A suite, or a piece of one. */
+/** A suite, or a part of one. */
 export interface Run {
   readonly suite: string;
-  readonly options: readonly string[];
+  readonly part?: string;
 }
 
 /** The commit that is tested. */
@@ -27,29 +28,39 @@ export interface Result extends Version {
   readonly skips: number;
 }
 
-export const titleOf = ({ suite, options }: Run): string => [suite, ...options].join(" ");
+export const titleOf = ({ suite, part }: Run): string => (part === undefined ? suite : `${suite} ${part}`);
+
+/** Returns the arguments and the environment with which bash carries out a run. */
+export function commandOf({ suite, part = "" }: Run, options: readonly string[] = []) {
+  // A benchmark starts its processes as a user does, without a cache.
+  const env = suite === "bench" ? process.env : { NODE_COMPILE_CACHE: COMPILE_CACHE, ...process.env };
+  if (suite === CI) return { args: [".ci/run"], env };
+  return { args: ["-c", 'source .ci/suites.sh; run_suite "$@"', "bash", suite, part, ...options], env };
+}
 
 /** The quickest suites come first, because a fix of the source makes all earlier results void. */
 export function runsOf(suites: readonly Suite[]): Run[] {
   const long = suites
     .toSorted((a, b) => a.minutes - b.minutes)
-    .flatMap(({ name, pieces = [[]] }) => pieces.map((options) => ({ suite: name, options })));
-  return [{ suite: CI, options: [] }, ...long];
+    .flatMap(({ name: suite, parts }): Run[] =>
+      parts.length === 0 ? [{ suite }] : parts.map((part) => ({ suite, part })),
+    );
+  return [{ suite: CI }, ...long];
 }
 
-/** Returns all pieces of a suite, or one for a name such as `mutants:storage`. */
+/** Returns all parts of a suite, or one for a name such as `mutants:storage`. */
 export const runsNamed = (runs: readonly Run[], name: string): Run[] =>
-  runs.filter(({ suite, options }) => suite === name || (options.length > 0 && `${suite}:${options.at(-1)}` === name));
+  runs.filter(({ suite, part }) => suite === name || `${suite}:${part}` === name);
 
 /** Matches how the suites, `npm test` and Node's test runner report something that could not run. */
 export const isSkip = (line: string): boolean => /^skipped\s|(^|\s)skipped: |\(skipped[:)]|^\s*﹣ /.test(line);
 
 /** These also depend on the manual and on all tests, so their results hold for one commit only. */
-const PER_COMMIT = [CI, "manual", "publishing"];
+const PER_COMMIT = [CI, "packages manual", "packages publishing"];
 
 /** Returns the last result of the run that holds for this version. */
 function resultOf(run: Run, results: readonly Result[], version: Version): Result | undefined {
-  const identity = PER_COMMIT.includes(run.suite) ? "commit" : "source";
+  const identity = PER_COMMIT.includes(titleOf(run)) ? "commit" : "source";
   return results.findLast((result) => result.title === titleOf(run) && result[identity] === version[identity]);
 }
 

@@ -1,4 +1,4 @@
-/** `.ci/run --release`: runs the suites that have no result for the source yet, and records each result at once. */
+/** `npm run suite -- --release`: runs what has no result for the source yet, and records each result at once. */
 import { execFileSync, spawn } from "node:child_process";
 import { hash } from "node:crypto";
 import { once } from "node:events";
@@ -6,7 +6,7 @@ import { appendFileSync, createWriteStream, existsSync, mkdirSync, readFileSync 
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import {
-  CI,
+  commandOf,
   haveAllPassed,
   isDue,
   isSkip,
@@ -22,8 +22,6 @@ const RESULTS = join(FOLDER, "results.jsonl");
 const SOURCE = ["src", "proto", "python", "deploy", "scripts/build", "Dockerfile", "package.json", "package-lock.json"];
 /** Texts and tests in those folders. */
 const NOT_SOURCE = /\/README\.md$|\tpython\/tests\//;
-/** These try only a sample of the cases of their tests, because the suite `thorough` has all. */
-const WITH_SAMPLES = [CI, "heavy"];
 
 const git = (...args: string[]): string => execFileSync("git", args, { encoding: "utf8" }).trim();
 
@@ -48,11 +46,8 @@ async function resultOfRunning(run: Run, version: Version): Promise<Result | und
   const path = join(FOLDER, `${title.replace(/\W+/g, "-")}-${version.commit}.log`);
   console.log(`${new Date().toTimeString().slice(0, 5)}  ${title}, with its output in ${path}`);
   const startMs = performance.now();
-  const args = run.suite === CI ? [] : [run.suite, "--", ...run.options];
-  const child = spawn("bash", [".ci/run", ...args], {
-    env: { ...process.env, TEST_THOROUGH: WITH_SAMPLES.includes(run.suite) ? undefined : "1" },
-    stdio: ["ignore", "pipe", "pipe"],
-  });
+  const { args, env } = commandOf(run);
+  const child = spawn("bash", args, { env, stdio: ["ignore", "pipe", "pipe"] });
   const log = createWriteStream(path);
   let skips = 0;
   for (const input of [child.stdout, child.stderr]) {

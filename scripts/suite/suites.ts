@@ -1,160 +1,91 @@
-/** The long suites. `.ci/run` has a function for each, which installs what it needs and runs it. */
+/** The long suites. `.ci/suites.sh` has their commands. */
 import { PARTS } from "../../test/simulation/mutants/mutant.ts";
 
 export interface Suite {
   readonly name: string;
+  /** Each part can run alone, and has its own result in a release. */
+  readonly parts: readonly string[];
   /** Roughly, on two cores. */
   readonly minutes: number;
   /** What the machine must have besides Node. */
   readonly needs: string;
   readonly checks: string;
-  /** The folder whose README has the details. */
-  readonly folder?: string;
-  /** The options of each piece, if a release runs the suite in pieces so that an interruption loses less. */
-  readonly pieces?: readonly (readonly string[])[];
+  /** The folders whose READMEs have the details. */
+  readonly folders: readonly string[];
 }
-
-const CLIENT_TOOLS = "Python, Go, Maven, micromamba";
 
 export const SUITES: readonly Suite[] = [
   {
     name: "simulation",
-    minutes: 80,
+    parts: ["chosen", "random", "mixed", "thorough"],
+    minutes: 75,
     needs: "",
-    folder: "test/simulation",
     checks:
-      "Whole clusters in simulated time, under crashes, power cuts, damaged disks, " +
-      "broken networks and wrong clocks, with all features together.",
-    pieces: ["mixed", "random", "features", "tiers"].map((piece) => ["--piece", piece]),
-  },
-  {
-    name: "heavy",
-    minutes: 10,
-    needs: "root, micromamba, the git history",
-    checks:
-      "The slowest tests, most of them on real clusters: full disks, lost quorums, the contract of all protocols.",
-  },
-  {
-    name: "thorough",
-    minutes: 35,
-    needs: "",
-    checks: "All cases of the tests that CI only samples, such as a fault at every step of a scenario.",
+      "Whole clusters in simulated time, under crashes, power cuts, damaged disks, broken networks and wrong clocks, " +
+      "with all features together. Also all cases of the tests that CI only samples, such as a fault at every step.",
+    folders: ["test/simulation"],
   },
   {
     name: "mutants",
-    minutes: 100,
+    parts: PARTS,
+    minutes: 55,
     needs: "",
-    checks: "The simulation and the tests find each of several hundred mistakes that are planted in the code.",
-    pieces: PARTS.map((part) => ["--only", part]),
+    checks: "The simulation, and the tests of consensus and storage, find about 260 mistakes planted in the code.",
+    folders: ["test/simulation"],
   },
   {
     name: "model",
+    parts: [],
     minutes: 35,
     needs: "Maven",
-    folder: "test/model",
     checks: "A TLA+ model of quorums and transactions keeps its invariants, within bounds.",
+    folders: ["test/model"],
   },
   {
     name: "faults",
+    parts: ["tiers", "brokers"],
     minutes: 25,
-    needs: "root",
-    folder: "test/faults",
-    checks: "Real brokers lose nothing when they are killed, paused, cut off, without power or on a sick disk.",
+    needs: "root, micromamba",
+    checks:
+      "Real brokers lose nothing when they are killed, paused, cut off, without power or on a sick disk. " +
+      "Tiered storage on MinIO and SeaweedFS survives kills of brokers and of the store.",
+    folders: ["test/faults", "test/tiers"],
   },
   {
     name: "soak",
+    parts: [],
     minutes: 60,
     needs: "",
-    folder: "test/soak",
     checks: "An hour of all five protocols loses nothing, and no broker keeps growing.",
+    folders: ["test/soak"],
   },
   {
-    name: "tiers",
-    minutes: 5,
-    needs: "root, micromamba",
-    folder: "test/tiers",
-    checks: "Tiered storage on MinIO and SeaweedFS survives kills of brokers and of the store.",
+    name: "clients",
+    parts: ["languages", "python", "mqtt", "amqp", "kafka", "rocketmq"],
+    minutes: 90,
+    needs: "root, Python, Go, Maven, micromamba",
+    checks:
+      "Real clients survive kills, and answers are compared with those of Kafka, RabbitMQ, Mosquitto and RocketMQ. " +
+      "The Python package loses and doubles no record. The guide for other languages works word for word.",
+    folders: ["test/PROTOCOL-clients", "python", "proto"],
   },
   {
-    name: "kafka",
-    minutes: 30,
-    needs: CLIENT_TOOLS,
-    folder: "test/kafka-clients",
-    checks: "Real Kafka clients survive kills; answers are compared with Kafka's.",
-  },
-  {
-    name: "amqp",
-    minutes: 15,
-    needs: CLIENT_TOOLS,
-    folder: "test/amqp-clients",
-    checks: "The same for AMQP clients and applications, and RabbitMQ.",
-  },
-  {
-    name: "mqtt",
-    minutes: 10,
-    needs: CLIENT_TOOLS,
-    folder: "test/mqtt-clients",
-    checks: "The same for MQTT clients and applications, and Mosquitto.",
-  },
-  {
-    name: "rocketmq",
+    name: "packages",
+    parts: ["publishing", "manual", "installed", "last-release", "deploy"],
     minutes: 35,
-    needs: "Python, Go, Maven, root",
-    folder: "test/rocketmq-clients",
-    checks: "The same for RocketMQ clients, and RocketMQ.",
-  },
-  {
-    name: "python_client",
-    minutes: 5,
-    needs: "Python",
-    folder: "python",
-    checks: "The Python package loses and doubles no record in ten rounds of kills and freezes.",
-  },
-  {
-    name: "languages",
-    minutes: 5,
-    needs: "Python, Go, Maven",
-    folder: "proto",
-    checks: "The guide for other languages works word for word.",
-  },
-  {
-    name: "manual",
-    minutes: 6,
-    needs: "root, micromamba, the git history",
-    folder: "test/manual/commands",
-    checks: "The commands of the guides do what their pages say.",
-  },
-  {
-    name: "package",
-    minutes: 5,
-    needs: "",
-    checks: "The installed packages work in three test runners, and with the oldest accepted peer dependencies.",
-  },
-  {
-    name: "publishing",
-    minutes: 5,
-    needs: "Debian or Ubuntu, Python, micromamba",
-    folder: "scripts/release",
-    checks: "The files of a release install, and run on each Node that they accept.",
-  },
-  {
-    name: "releases",
-    minutes: 15,
-    needs: "the git history",
-    folder: "test/release",
-    checks: "The programs and tests of each earlier release pass with today's package.",
-  },
-  {
-    name: "deploy",
-    minutes: 10,
-    needs: "root, Python, micromamba",
-    folder: "test/deploy/artefacts",
-    checks: "The image, Compose file, chart, Debian package and alerts work.",
+    needs: "root, Debian or Ubuntu, Python, micromamba, the git history",
+    checks:
+      "The files of a release install and run, also in three test runners and with the oldest accepted peer " +
+      "dependencies. The commands of the guides, the programs of the last release, the image, the chart and the " +
+      "alerts work.",
+    folders: ["scripts/release", "test/manual/commands", "test/release", "test/deploy/artefacts"],
   },
   {
     name: "bench",
+    parts: [],
     minutes: 20,
     needs: "micromamba",
     checks: "Every benchmark, and every trial of a limit, still runs.",
+    folders: ["scripts/bench", "scripts/limits"],
   },
 ];

@@ -1,10 +1,9 @@
 /** Finds the tests, and writes the programs that run them. */
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import type { Group } from "./run-group.ts";
 
-export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+export const ROOT = join(import.meta.dirname, "../..");
 
 /** Returns the paths of the source files, as a user types them. */
 export function testFilesIn(folder: string): string[] {

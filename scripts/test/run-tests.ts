@@ -6,15 +6,12 @@ import { withoutCloud } from "../../test/support/without-cloud.ts";
 import { shareCompileCache } from "../lib/compile-cache.ts";
 import { locatedFiles, ROOT, testFilesIn, writeProgram } from "./group-program.ts";
 import { groupsOf, isSlow } from "./groups.ts";
-import { HEAVY_TESTS } from "./heavy-tests.ts";
 import { TestReport } from "./test-report.ts";
 
 export interface TestSelection {
   /** Runs only the files whose path contains one of these, if there are any. */
   readonly parts: readonly string[];
   readonly withSlow: boolean;
-  /** Runs only the files that take too long for CI, or only the others. Default: both. */
-  readonly heavy?: "only" | "except" | undefined;
   /** Runs only the files that have more cases with `TEST_THOROUGH=1`, and sets it. */
   readonly isThorough?: boolean;
   /** The folder that contains the folder `test`. Default: the project's. */
@@ -32,15 +29,13 @@ const OF_LONG_SUITES = /\/(bench-restarts|bench-command|bench-profile)\./;
 /** A file has more cases if it reads the variable itself, or through a scenario with a fault at every step. */
 const hasMoreCases = (path: string): boolean => /TEST_THOROUGH|EveryStep\(/.test(readFileSync(path, "utf8"));
 
-function chooseFiles(folder: string, { parts, withSlow, heavy, isThorough }: TestSelection): string[] {
+function chooseFiles(folder: string, { parts, withSlow, isThorough }: TestSelection): string[] {
   const files = testFilesIn(folder).filter(
     (file) =>
       (parts.length === 0 ? !OF_LONG_SUITES.test(file) : parts.some((part) => file.includes(part))) &&
       (withSlow || !isSlow(file)),
   );
-  if (isThorough)
-    return Object.entries(locatedFiles(folder, files)).flatMap(([file, path]) => (hasMoreCases(path) ? file : []));
-  return heavy === undefined ? files : files.filter((file) => HEAVY_TESTS.includes(file) === (heavy === "only"));
+  return isThorough ? files.filter((file) => hasMoreCases(join(folder, file))) : files;
 }
 
 /** Runs the tests and prints the report. Returns whether all passed. */
@@ -48,7 +43,7 @@ export async function runTests(selection: TestSelection): Promise<boolean> {
   const { parts, withSlow, isThorough, folder = ROOT, timeoutMsPerFile = (isThorough ? 90 : 10) * 60_000 } = selection;
   const files = chooseFiles(folder, selection);
   if (files.length === 0) {
-    const kind = isThorough || selection.heavy !== undefined ? "a test of this suite" : "a test";
+    const kind = isThorough ? "a test with more cases" : "a test";
     console.error(parts.length === 0 ? "there are no tests" : `no path of ${kind} contains ${parts.join(" or ")}`);
     return false;
   }

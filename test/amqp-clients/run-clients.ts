@@ -1,4 +1,4 @@
-/** The command `npm run suite amqp`. The README of this folder describes it. */
+/** The command `npm run suite clients amqp`. The README of this folder describes it. */
 import {
   condaPackage,
   goDriver,

@@ -1,4 +1,4 @@
-/** The command `npm run suite faults`. The README of this folder describes it. */
+/** The command `npm run suite faults brokers`. The README of this folder describes it. */
 import { spawn, spawnSync } from "node:child_process";
 import { appendFileSync, copyFileSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -18,7 +18,7 @@ const TOOLS = ["unshare", "nsenter", "ip", "mount", "umount", "mkfs.ext4", "fsck
 const args = await yargs(hideBin(process.argv))
   .locale("en")
   .usage(
-    "npm run suite faults -- [options]\n\nStarts real brokers and injects faults. Without --minutes, injects each fault once, in about fifteen minutes.",
+    "npm run suite faults brokers -- [options]\n\nStarts real brokers and injects faults. Without --minutes, injects each fault once, in about fifteen minutes.",
   )
   .options({
     minutes: {

@@ -1,4 +1,4 @@
-/** The command `npm run suite kafka`. The README of this folder describes it. */
+/** The command `npm run suite clients kafka`. The README of this folder describes it. */
 import { runSuites } from "../support/outside-clients/run-suites.ts";
 import { CLIENTS } from "./installations.ts";
 

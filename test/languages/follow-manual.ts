@@ -1,6 +1,6 @@
 /**
- * `npm run suite languages` runs all commands of proto/README.md in a copy of proto/, against a broker. It skips
- * languages whose tools are missing or cannot be downloaded.
+ * `npm run suite clients languages` runs all commands of proto/README.md in a copy of proto/, against a broker.
+ * It skips languages whose tools are missing or cannot be downloaded.
  */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";

@@ -1,4 +1,4 @@
-/** The command `npm run suite mqtt`. The README of this folder describes it. */
+/** The command `npm run suite clients mqtt`. The README of this folder describes it. */
 import {
   condaPackage,
   installation,

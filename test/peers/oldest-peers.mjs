@@ -1,5 +1,5 @@
-// `npm run test:peers` runs this file in a project with the packed package and the oldest accepted version of each peer
-// dependency.
+// `npm run suite packages installed` runs this file in a project with the packed package and the oldest accepted
+// version of each peer dependency.
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { test } from "node:test";

@@ -1,7 +1,4 @@
-/**
- * Uses the installed packages with the release of Node that runs this file. `npm run release` and
- * `npm run suite package` install them.
- */
+/** Uses the packages that `npm run release` has installed. */
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -142,16 +139,6 @@ test("the command signs requests to S3 with the keys of a profile", async (conte
   ];
   await assert.rejects(node(both, args, { AWS_SHARED_CREDENTIALS_FILE: "keys" }));
   assert.match(authorization, /^AWS4-HMAC-SHA256 Credential=example\//);
-});
-
-test("the program runs at the path that each release had", async () => {
-  const version = await node(both, [QUIRE, "--version"]);
-  for (const path of ["src/cli/main.js", "src/cli/quire.js", "package/quire.js"]) {
-    const { stdout } = await promisify(execFile)(join(both, "node_modules/quiremq/dist", path), ["--version"], {
-      env: ENVIRONMENT,
-    });
-    assert.equal(stdout.trim(), version);
-  }
 });
 
 for (const program of [QUIRE, ...programs]) {

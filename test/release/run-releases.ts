@@ -1,6 +1,6 @@
 /**
  * Runs the examples and the public-API tests of each release against today's installed package.
- * `npm run suite releases` installs it.
+ * `npm run suite packages last-release` installs it.
  */
 import { spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";

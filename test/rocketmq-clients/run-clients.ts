@@ -1,4 +1,4 @@
-/** The command `npm run suite rocketmq`. The README of this folder describes it. */
+/** The command `npm run suite clients rocketmq`. The README of this folder describes it. */
 import { lacks } from "../deploy/artefacts/tools.ts";
 import type { Installation } from "../support/outside-clients/installation.ts";
 import { runSuites } from "../support/outside-clients/run-suites.ts";

@@ -7,37 +7,52 @@ import { SUITES } from "../../scripts/suite/suites.ts";
 const skip = spawnSync("bash", ["-c", "true"]).status !== 0 && "needs bash";
 
 /**
- * Runs .ci/run with functions that print the commands instead of running them. A command that contains `failing` fails.
- * `beforeCommand` runs before each command, and reaches the standard error of the whole run as descriptor 3.
+ * Runs a script with functions that print the commands instead of running them. A command that contains `failing`
+ * fails. `beforeCommand` runs before each command, and reaches the standard error of the whole run as descriptor 3.
  */
-function run(args: string[] = [], failing = "nothing", beforeCommand = ":") {
+function runScript(script: string, args: string[], failing = "nothing", beforeCommand = ":") {
   const stubs = `exec 3>&2
     stub() { ${beforeCommand}; echo "$* "; [[ "$*" != *"${failing}"* ]]; }
     for name in npm node bash; do eval "$name() { stub $name \\"\\$@\\"; }"; done
-    for name in $(compgen -A function install_); do eval "$name() { :; }"; done`;
-  const script = readFileSync(".ci/run", "utf8").replace("source .ci/install.sh", (line) => `${line}\n${stubs}`);
-  return spawnSync("bash", ["-c", script, ".ci/run", ...args], { encoding: "utf8" });
+    for name in apt_install $(compgen -A function install_); do eval "$name() { :; }"; done`;
+  const stubbed = script.replace(
+    "source .ci/install.sh",
+    (line) => `${line}
+${stubs}`,
+  );
+  return spawnSync("bash", ["-c", stubbed, ".ci/run", ...args], { encoding: "utf8" });
 }
 
-const simulationsIn = (output: string) =>
-  new Set(
-    output.match(/^npm run sim .*/gm)?.flatMap((line) => line.match(/--(?!separately|coverage|only)[a-z]+/g) ?? []),
+const run = (args: string[] = [], failing?: string, beforeCommand?: string) =>
+  runScript(readFileSync(".ci/run", "utf8"), args, failing, beforeCommand);
+
+const runSuite = (args: string[], failing?: string) =>
+  runScript(
+    `${readFileSync(".ci/suites.sh", "utf8")}
+run_suite "$@"`,
+    args,
+    failing,
   );
 
 test("every run has the checks, the tests, a slice of each simulation and a client of each protocol", { skip }, () => {
   const { status, stdout } = run();
   assert.equal(status, 0);
-  assert.match(stdout, /^npm run check .*^npm test -- --all/ms);
+  assert.match(stdout, /^npm run check .*^npm test -- --all $/ms);
   for (const protocol of ["kafka", "amqp", "mqtt", "rocketmq"])
     assert.match(stdout, new RegExp(`^node test/${protocol}-clients/.*--only`, "m"));
-  assert.ok(simulationsIn(stdout).has("--queues"));
-  assert.deepEqual(simulationsIn(stdout), simulationsIn(run(["simulation"]).stdout));
+  assert.match(stdout, /^npm run sim .*--separately --queues /m);
+  assert.match(stdout, /^npm run sim -- --mixed /m);
 });
 
-test("each listed suite has a function", { skip }, () => {
-  const names = SUITES.map(({ name }) => name);
-  assert.deepEqual(/long_suites=\((.*?)\)/s.exec(readFileSync(".ci/run", "utf8"))?.[1]?.trim().split(/\s+/), names);
-  assert.equal(run(names).status, 0);
+test("there are at most eight suites, and each part runs a command", { skip }, () => {
+  assert.ok(SUITES.length <= 8);
+  for (const { name, parts } of SUITES) {
+    for (const part of parts.length === 0 ? [""] : parts) {
+      const { status, stdout } = runSuite([name, part]);
+      assert.equal(status, 0, `${name} ${part}`);
+      assert.match(stdout, /^(node|npm|bash) /);
+    }
+  }
 });
 
 test("a step that fails ends the run with its time", { skip }, () => {
@@ -70,20 +85,30 @@ test("a failed check ends the real clients, which have started beside it", { ski
   assert.doesNotMatch(stderr, /survived/);
 });
 
-test("a named suite runs alone, and an unknown name runs nothing", { skip }, () => {
-  assert.deepEqual(run(["faults"]).stdout.match(/^node test\S+/gm), ["node test/faults/run-faults.ts"]);
-  const { status, stdout, stderr } = run(["faults", "fault"]);
+test("a named step runs alone, and a suite is no step", { skip }, () => {
+  assert.deepEqual(run(["checks"]).stdout.match(/^npm .*/gm), ["npm run check "]);
+  const { status, stdout, stderr } = run(["checks", "faults"]);
   assert.deepEqual([status, stdout], [2, ""]);
-  assert.match(stderr, /there is no step or option fault\n/);
+  assert.match(stderr, /there is no step or option faults\n.*npm run suite/s);
 });
 
 test("a suite gets its options, or refuses them", { skip }, () => {
-  assert.match(run(["amqp", "--", "--only", "pika"]).stdout, /^node \S+ --install --only pika $/m);
-  assert.match(run(["soak"]).stdout, /^node \S+ --minutes=60 $/m);
-  assert.match(run(["soak", "--", "--minutes", "5"]).stdout, /^node \S+ --minutes 5 $/m);
-  assert.equal(run(["simulation", "--", "--seed", "5"], "--seed 5").status, 1);
-  const { status, stdout, stderr } = run(["package", "--", "--quick"]);
-  assert.equal(status, 2);
-  assert.doesNotMatch(stdout, /runners/);
-  assert.match(stderr, /the suite package has no options, but got --quick/);
+  assert.match(runSuite(["clients", "amqp", "--only", "pika"]).stdout, /^node \S+ --install --only pika $/m);
+  assert.match(runSuite(["mutants", "storage", "--seeds=5"]).stdout, /^node \S+ --part=storage --seeds=5 $/m);
+  assert.match(runSuite(["soak", ""]).stdout, /^node \S+ --minutes=60 $/m);
+  assert.match(runSuite(["soak", "", "--minutes", "5"]).stdout, /^node \S+ --minutes 5 $/m);
+  for (const [args, message] of [
+    [["packages", "installed", "--quick"], /packages installed has no options, but got --quick/],
+    [["clients", "", "--only", "pika"], /use npm run suite clients PART -- --only pika/],
+  ] as const) {
+    const { status, stdout, stderr } = runSuite([...args]);
+    assert.deepEqual([status, stdout], [2, ""]);
+    assert.match(stderr, message);
+  }
+});
+
+test("the chosen seeds all run after a failure, which fails the part", { skip }, () => {
+  const { status, stdout } = runSuite(["simulation", "chosen"], "found");
+  assert.equal(status, 1);
+  assert.match(stdout, /--tiers --jobs/);
 });

@@ -2,7 +2,7 @@ import { test } from "node:test";
 import { assertUsage } from "./assert-usage.ts";
 
 const SCRIPTS = [
-  ...["check", "deb", "model", "pack", "release", "releases", "runners"].map((name) => `scripts/${name}.mjs`),
+  ...["check", "deb", "model", "pack", "release", "releases"].map((name) => `scripts/${name}.mjs`),
   "scripts/docs/main.ts",
   "scripts/test/main.ts",
 ];

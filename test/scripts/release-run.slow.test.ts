@@ -8,10 +8,11 @@ import { SUITES } from "../../scripts/suite/suites.ts";
 
 const skip = spawnSync("bash", ["-c", "git --version"]).status !== 0 && "needs bash and git";
 const PROGRAM = resolve("scripts/suite/main.ts");
-/** Notes its arguments, and then does what the file dist/SUITE says. */
-const CI_RUN = `name=\${1-ci}
-echo $name $TEST_THOROUGH >> dist/calls
-[ ! -e "dist/$name" ] || source "dist/$name"`;
+/** Notes the suite and the part, and then does what the file dist/SUITE says. */
+const SUITES_SH = `run_suite() {
+  echo $1 $2 >> dist/calls
+  [ ! -e "dist/$1" ] || source "dist/$1"
+}`;
 
 /** A repository whose suites are stubs. */
 function project(t: TestContext) {
@@ -32,7 +33,8 @@ function project(t: TestContext) {
   git("init");
   for (const path of ["src/a", "proto/a", "python/a", "package-lock.json", "dist/a"]) write(path, "");
   write(".gitignore", "dist");
-  commit(".ci/run", CI_RUN);
+  write(".ci/suites.sh", SUITES_SH);
+  commit(".ci/run", "echo ci >> dist/calls");
   const suite = (...args: string[]) => {
     const calls = join(cwd, "dist/calls");
     rmSync(calls, { force: true });
@@ -42,78 +44,93 @@ function project(t: TestContext) {
   return { write, commit, suite, release: (...names: string[]) => suite("--release", ...names) };
 }
 
-test("a release runs CI and every suite, most with more cases, and resumes after an interruption", { skip }, (t) => {
+test("a release runs CI and every suite, and resumes after an interruption", { skip }, (t) => {
   const { write, release } = project(t);
-  write("dist/faults", "kill $$");
+  write("dist/model", "kill $$");
   const first = release();
-  assert.deepEqual([first.status, first.calls[0], first.calls.at(-1)], [1, "ci", "faults 1"]);
-  assert.match(first.stdout, /^\| ci \| \w{9} \| \d+ s \| passed \|$.*^\| faults \| {2}\| {2}\| not run \|$/ms);
+  assert.deepEqual([first.status, first.calls[0], first.calls.at(-1)], [1, "ci", "model"]);
+  assert.match(first.stdout, /^\| ci \| \w{9} \| \d+ s \| passed \|$.*^\| model \| {2}\| {2}\| not run \|$/ms);
 
-  write("dist/faults", "");
+  write("dist/model", "");
   const second = release();
-  assert.deepEqual([second.status, second.calls[0]], [0, "faults 1"]);
+  assert.deepEqual([second.status, second.calls[0]], [0, "model"]);
   assert.match(second.stdout, /\| (\d+) of \1 passed \|/);
+  const titles = SUITES.flatMap(({ name, parts }) =>
+    parts.length === 0 ? name : parts.map((part) => `${name} ${part}`),
+  );
   const called = new Set([...first.calls, ...second.calls]);
-  assert.deepEqual(called, new Set(["ci", ...SUITES.map(({ name }) => (name === "heavy" ? name : `${name} 1`))]));
+  assert.deepEqual(called, new Set(["ci", ...titles]));
   assert.deepEqual(release().calls, []);
 });
 
 test("a failed suite runs again only on another commit, and a new source voids all results", { skip }, (t) => {
   const { write, commit, release } = project(t);
-  const both = () => release("faults", "soak");
-  write("dist/faults", "exit 1");
-  assert.deepEqual(both().calls, ["faults 1", "soak 1"]);
+  const both = () => release("model", "soak");
+  write("dist/model", "exit 1");
+  assert.deepEqual(both().calls, ["model", "soak"]);
 
-  write("dist/faults", "");
+  write("dist/model", "");
   const again = both();
   assert.deepEqual([again.status, again.calls], [1, []]);
-  assert.match(again.stdout, /^\| faults .* FAILED \|$/m);
+  assert.match(again.stdout, /^\| model .* FAILED \|$/m);
 
   commit("test/a", "fixed");
   const fixed = both();
-  assert.deepEqual([fixed.status, fixed.calls], [0, ["faults 1"]]);
+  assert.deepEqual([fixed.status, fixed.calls], [0, ["model"]]);
 
   for (const path of ["src/a", "scripts/build/a"]) {
     commit(path, "changed");
-    assert.deepEqual(both().calls, ["faults 1", "soak 1"]);
+    assert.deepEqual(both().calls, ["model", "soak"]);
   }
 
-  release("manual");
+  release("packages:manual");
   commit("docs/a", "changed");
-  assert.deepEqual(release("faults", "manual").calls, ["manual 1"]);
+  assert.deepEqual(release("model", "packages:manual").calls, ["packages manual"]);
 });
 
-test("a release can run one piece of a suite, and later runs only the others", { skip }, (t) => {
+test("a release can run one part of a suite, and later runs only the others", { skip }, (t) => {
   const { release } = project(t);
-  const { calls, stdout } = release("simulation:tiers");
+  const { calls, stdout } = release("simulation:mixed");
   assert.equal(calls.length, 1);
-  assert.match(stdout, /^\| simulation --piece tiers .* passed +\|$/m);
+  assert.match(stdout, /^\| simulation mixed .* passed +\|$/m);
   assert.equal(release("simulation").calls.length, 3);
-  assert.equal(release("simulation:tires").status, 2);
+  assert.equal(release("simulation:mixes").status, 2);
 });
 
 test("a suite that skips a check, or runs on changed files, has not passed", { skip }, (t) => {
   const { write, release } = project(t);
-  write("dist/tiers", "echo 'skipped: minio is missing'; echo '9 passed, 0 failed, 0 skipped'");
-  const skipping = release("tiers");
+  write("dist/bench", "echo 'skipped: minio is missing'; echo '9 passed, 0 failed, 0 skipped'");
+  const skipping = release("bench");
   assert.equal(skipping.status, 1);
-  assert.match(skipping.stdout, /^\| tiers .* INCOMPLETE: 1 skipped \|$/m);
+  assert.match(skipping.stdout, /^\| bench .* INCOMPLETE: 1 skipped \|$/m);
 
-  write("dist/tiers", "echo edited > src/a");
-  const edited = release("tiers");
+  write("dist/bench", "echo edited > src/a");
+  const edited = release("bench");
   assert.equal(edited.status, 1);
-  assert.match(edited.stderr, /the clone has changed during tiers/);
-  const { status, calls, stderr } = release("tiers");
+  assert.match(edited.stderr, /the clone has changed during bench/);
+  const { status, calls, stderr } = release("bench");
   assert.deepEqual([status, calls], [2, []]);
   assert.match(stderr, /commit or remove these changes:\n.*src\/a/);
 });
 
 test("without a name the suites are listed, and a suite ends with its own exit code", { skip }, (t) => {
   const { write, suite } = project(t);
-  assert.match(suite().stdout, /^faults +\d+ {2}root$/m);
-  write("dist/soak", '[ "$*" != "soak -- --minutes 5" ] || exit 7');
+  assert.match(suite().stdout, /^faults +\d+ {2}root, micromamba$/m);
+  write("dist/soak", '[ "$*" != "soak  --minutes 5" ] || exit 7');
   assert.equal(suite("soak", "--minutes", "5").status, 7);
   const { status, stderr } = suite("sock");
   assert.equal(status, 2);
   assert.match(stderr, /there is no suite sock/);
+});
+
+test("a suite runs all its parts although one fails, and a part runs alone with its options", { skip }, (t) => {
+  const { write, suite } = project(t);
+  write("dist/faults", 'echo "got $*"; [ "$2" != tiers ]');
+  const all = suite("faults");
+  assert.deepEqual([all.status, all.calls], [1, ["faults tiers", "faults brokers"]]);
+  assert.match(all.stdout, / s {2}faults tiers: FAILED\n +\d+ s {2}faults brokers\n/);
+  const one = suite("faults", "brokers", "--keep");
+  assert.deepEqual([one.status, one.stdout], [0, "got faults brokers --keep\n"]);
+  const wrong = suite("faults", "tires");
+  assert.deepEqual([wrong.status, wrong.calls], [2, []]);
 });

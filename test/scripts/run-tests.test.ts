@@ -1,12 +1,10 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { testFilesIn } from "../../scripts/test/group-program.ts";
 import { groupsOf } from "../../scripts/test/groups.ts";
-import { HEAVY_TESTS } from "../../scripts/test/heavy-tests.ts";
 
 /** Runs test files, which are given as their code, in one group. */
 function run(files: Record<string, string>, options = {}) {
@@ -78,23 +76,6 @@ test("a thorough run has only the files with more cases, and asks for them", () 
   assert.equal(status, 0, stdout);
   assert.match(stdout, /^cases: 1$/m);
   assert.deepEqual(stdout.match(/(?<=✔ test\/x\/)\w/g), ["a", "b"]);
-});
-
-test("the heavy files run with the others, unless they are chosen or left out", () => {
-  const [heavy = ""] = HEAVY_TESTS;
-  const files = { a: `test("t", () => {});`, [heavy]: `test("t", () => {});` };
-  const passed = (options: object) => run(files, options).stdout.match(/(?<=^✔ )\S+/gm);
-  assert.deepEqual(passed({ heavy: "except" }), ["test/x/a.test.ts"]);
-  assert.deepEqual(passed({ heavy: "only" }), [heavy]);
-  assert.deepEqual(new Set(passed({})), new Set([heavy, "test/x/a.test.ts"]));
-});
-
-test("each heavy file exists, unless its protocol was removed", () => {
-  const files = testFilesIn(".");
-  assert.deepEqual(
-    HEAVY_TESTS.filter((file) => !files.includes(file) && existsSync(dirname(file))),
-    [],
-  );
 });
 
 test("no async hook follows the promises of a test", () => {

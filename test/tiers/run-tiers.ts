@@ -1,4 +1,4 @@
-/** The command `npm run suite tiers`. The README of this folder describes it. */
+/** The command `npm run suite faults tiers`. The README of this folder describes it. */
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -19,7 +19,7 @@ const DISK_MIB_MIN = 24;
 const args = await yargs(hideBin(process.argv))
   .locale("en")
   .usage(
-    "npm run suite tiers -- [options]\n\nWrites twenty times a broker's disk to each S3 server while processes are killed, and reads it back.",
+    "npm run suite faults tiers -- [options]\n\nWrites twenty times a broker's disk to each S3 server while processes are killed, and reads it back.",
   )
   .options({
     only: { choices: S3_SERVERS, requiresArg: true, describe: "Only this server" },

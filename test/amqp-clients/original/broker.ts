@@ -20,7 +20,8 @@ export type Brokers = Pair<Broker>;
 
 export const ORIGINAL = "RabbitMQ";
 
-export const commandOf = (subject: string): string => `SUBJECT=${subject} npm run suite amqp -- --only original`;
+export const commandOf = (subject: string): string =>
+  `SUBJECT=${subject} npm run suite clients amqp -- --only original`;
 
 /** Connects without a handshake. @param node counts from 0, and wraps around */
 export const dial = ({ addresses }: Broker, node: number): RawClient =>

@@ -1,4 +1,4 @@
-/** The command `npm run suite deploy`. The README of this folder describes it. */
+/** The command `npm run suite packages deploy`. The README of this folder describes it. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
@@ -26,7 +26,7 @@ const needsNamespaces = (part: Part): boolean => part !== "files" && part !== "a
 const args = await yargs(hideBin(process.argv))
   .locale("en")
   .usage(
-    "npm run suite deploy -- [options]\n\nChecks and runs the image, the Compose file, the Helm chart, the Debian package and the alerts.",
+    "npm run suite packages deploy -- [options]\n\nChecks and runs the image, the Compose file, the Helm chart, the Debian package and the alerts.",
   )
   .options({
     only: { type: "array", requiresArg: true, choices: ALL, default: ALL, describe: "Run only these parts" },

@@ -21,7 +21,7 @@ export async function kafkaSubject(stage: Stage, kafka: KafkaAddresses): Promise
   const freeUsers = [...USERS];
   return {
     original: "Kafka",
-    command: "npm run suite kafka -- --only original",
+    command: "npm run suite clients kafka -- --only original",
     differences: KAFKA_DIFFERENCES,
     kindOf: ({ api }) => api,
     async begin(seed, name) {

@@ -6,7 +6,7 @@ import { GUIDES } from "./guides.ts";
 import { guidePages } from "./snippets.ts";
 import { run } from "./steps.ts";
 
-test("every command of a guide is run by the suite `manual`, or listed with a reason", () => {
+test("every command of a guide is run by the suite `packages manual`, or listed with a reason", () => {
   const pages = new Set([...guidePages(), ...GUIDES.map(({ page }) => page)]);
   const problems = [...pages].flatMap((page) => {
     const guide = GUIDES.find((each) => each.page === page);

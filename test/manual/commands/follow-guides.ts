@@ -1,4 +1,4 @@
-/** The command `npm run suite manual`. The README of this folder describes it. */
+/** The command `npm run suite packages manual`. The README of this folder describes it. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
@@ -16,7 +16,7 @@ const PROGRAM = join(import.meta.dirname, "follow-page-program.ts");
 /** Most pages spend much of their time waiting for brokers. */
 const PAGES_AT_ONCE = 2;
 
-const USAGE = `npm run suite manual -- [--keep] [PAGE…]
+const USAGE = `npm run suite packages manual -- [--keep] [PAGE…]
 
 Runs the shell commands of the README and the guides. PAGE is a part of a page's path, such as operate/backup.
 With --keep, keeps the folder of each page, which has the output of every command in transcript.txt.`;
@@ -63,7 +63,7 @@ async function followGuides({ parts, keepsFolders }: Selection): Promise<boolean
   };
   await Promise.all(Array.from({ length: PAGES_AT_ONCE }, work));
   console.log(`\npages: ${pages.passed.length} passed, ${pages.skipped.length} skipped, ${pages.failed.length} failed`);
-  for (const page of pages.failed) console.log(`failed: npm run suite manual -- --keep ${page}`);
+  for (const page of pages.failed) console.log(`failed: npm run suite packages manual -- --keep ${page}`);
   return pages.failed.length === 0;
 }
 

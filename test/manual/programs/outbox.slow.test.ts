@@ -52,7 +52,7 @@ describe("the outbox guide", { skip: withoutPostgres }, () => {
     assert.deepEqual([await takeOrders(), await valuesOf(quire, "orders")], [[{ id: 7 }], [{ id: 7 }]]);
   });
 
-  // `npm run test:peers` tests the real Prisma, which is too large for a development dependency.
+  // `npm run suite packages installed` tests the real Prisma, which is too large for a development dependency.
   test("a transaction in the shape of Prisma's commits a row together with its record", async (t) => {
     const { quire, outbox, run } = await startRelay(t, "prisma_outbox");
     const asPrisma = (client: pg.PoolClient) => ({

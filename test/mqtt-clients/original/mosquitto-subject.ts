@@ -38,7 +38,7 @@ function* sequenceOf(drawing: Drawing): Steps {
 /** @param addresses Mosquitto's listener, and those of Quire's brokers */
 export const mosquittoSubject = (addresses: Pair<readonly string[]>, profile: Profile): Subject<Step> => ({
   original: "Mosquitto",
-  command: `npm run suite mqtt -- --only original --match '${profile.title}'`,
+  command: `npm run suite clients mqtt -- --only original --match '${profile.title}'`,
   differences: MOSQUITTO_ROWS.filter((row) => row !== SKIPPED_MESSAGE_ROW || profile.aclLines !== undefined),
   kindOf: ({ kind, about }) => about ?? kind,
   begin: async (_seed, name) => matchOf(addresses, profile, name),

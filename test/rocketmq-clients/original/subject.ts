@@ -39,7 +39,7 @@ const PLAYERS: Players<Kind> = {
 
 export const rocketmqSubject = (brokers: Pair<Broker>): Subject<Step> => ({
   original: "RocketMQ",
-  command: "npm run suite rocketmq -- --only original",
+  command: "npm run suite clients rocketmq -- --only original",
   differences: ROWS,
   kindOf: ({ kind }) => kind,
   async begin(seed, name): Promise<Match<Step>> {

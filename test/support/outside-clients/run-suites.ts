@@ -25,7 +25,7 @@ const parseOptions = (protocol: string, suites: readonly string[]) =>
   yargs(hideBin(process.argv))
     .locale("en")
     .usage(
-      `npm run test:${protocol.toLowerCase()} -- [options]\n\nRuns real ${protocol} clients against a cluster whose brokers are killed.`,
+      `npm run suite clients ${protocol.toLowerCase()} -- [options]\n\nRuns real ${protocol} clients against a cluster whose brokers are killed.`,
     )
     .options({
       only: {

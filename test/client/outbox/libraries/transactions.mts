@@ -1,4 +1,5 @@
-// `npm run suite package` compiles and runs this file in a project with the packed package and the libraries of package.json.
+// `npm run suite packages installed` compiles and runs this file in a project with the packed package and the
+// libraries of package.json.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, type TestContext, test } from "node:test";

@@ -96,7 +96,7 @@ export const mirror: Guide = {
     interrupt("main-1"),
     interrupt("standby-1"),
 
-    // The Kafka port of another cluster stands in for Kafka. The suite `kafka` mirrors from a real one.
+    // The Kafka port of another cluster stands in for Kafka. The suite `clients` mirrors from a real one.
     secureBroker("kafka-1", "--kafka-port-base 9093"),
     given("a user and records", createUser("mirror"), HUNDRED_ORDERS),
     secureBroker("quire-1", "--kafka"),

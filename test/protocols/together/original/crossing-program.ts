@@ -1,4 +1,4 @@
-/** The part of `npm run suite mqtt -- --only original` that needs AMQP. */
+/** The part of `npm run suite clients mqtt -- --only original` that needs AMQP. */
 import { freePorts } from "../../../../src/tools/local-cluster/free-ports.ts";
 import { RabbitmqNode } from "../../../amqp-clients/rabbitmq/rabbitmq-node.ts";
 import { stageTest } from "../../../mqtt-clients/mqtt-stage.ts";

@@ -10,7 +10,7 @@ import { crossingSteps } from "./crossing-steps.ts";
 
 export const crossingSubject = (listeners: Pair<Listeners>): Subject<CrossingStep> => ({
   original: "RabbitMQ",
-  command: "npm run suite mqtt -- --only original --match RabbitMQ",
+  command: "npm run suite clients mqtt -- --only original --match RabbitMQ",
   differences: RABBITMQ_ROWS,
   kindOf: ({ kind }) => kind,
   async begin(_seed, name) {

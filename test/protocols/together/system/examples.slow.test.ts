@@ -1,6 +1,6 @@
 /**
- * Runs each program of examples/ twice against one cluster. `npm run suite languages` runs the one that needs Python
- * and Go.
+ * Runs each program of examples/ twice against one cluster. `npm run suite clients languages` runs the one that
+ * needs Python and Go.
  */
 
 import assert from "node:assert/strict";
