@@ -61,7 +61,7 @@ function isWithin(path: string, outer: string): boolean {
 const depthOf = (path: string): number => path.split("/").length;
 
 /** Includes imports of types, exports from other modules, `import()` and `require()`. */
-function importsOf(file: string, code: string): Import[] {
+export function importsOf(file: string, code: string): Import[] {
   const imports: Import[] = [];
   const add = (node: { readonly type: string; readonly value?: unknown } | null | undefined, isType = false): void => {
     if (node?.type === "Literal" && typeof node.value === "string") imports.push({ specifier: node.value, isType });

@@ -4,10 +4,12 @@ import { checkComments } from "./check-comments.ts";
 import { checkImports } from "./check-imports.ts";
 import { checkLineSavers } from "./check-line-savers.ts";
 import { checkLists, LISTS } from "./check-lists.ts";
+import { checkProtocolUsers } from "./check-protocol-users.ts";
 import { checkTerms } from "./check-terms.ts";
 
 const problems = [
   ...checkImports("src"),
+  ...checkProtocolUsers("."),
   ...checkTerms(),
   ...checkLineSavers("src"),
   ...LISTS.flatMap(checkLists),
