@@ -7,13 +7,11 @@ import { root } from "./lib/project.mjs";
 
 const USAGE = `npm run suite packages last-release -- [PART_OF_A_PATH …]
 
-Runs the examples and the public-API tests of each release, from the git history, against the installed package.
-With parts of paths, such as 0.2.0/client, runs only the matching files.`;
+Runs the examples and the public-API tests of the last release, from the git history, against the installed package.
+With parts of paths, such as client/queue, runs only the matching files.`;
 
 const { positionals: parts } = readCommandLine(USAGE, { allowPositionals: true });
 await import("./build.mjs");
 const { runReleases } = await import("../test/release/run-releases.ts");
-// The tests of the releases were written for these major versions. The clone lends them its other libraries.
-const LIBRARIES = ["fast-check@4", "@nestjs/common@11", "@nestjs/core@11", "@nestjs/microservices@11"];
-const project = packedProject(join(root, "test", "release", "project"), LIBRARIES);
+const project = packedProject(join(root, "test", "release", "project"));
 process.exitCode = (await runReleases(project, parts)) ? 0 : 1;

@@ -1,14 +1,7 @@
-/** Wrappers for the test helpers of releases. The modules that `released-project.ts` writes import them. */
+/** Wrappers for the test helpers of the last release. The modules that `released-project.ts` writes import them. */
 import assert from "node:assert/strict";
-import type { connectWith, systemClientPorts } from "../../src/client/connect.ts";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.ts";
 import type { ClusterOptions } from "../support/in-process-cluster.ts";
-import { TurnClock } from "../support/turn-clock.ts";
-
-interface InstalledClient {
-  readonly connectWith: typeof connectWith;
-  readonly systemClientPorts: typeof systemClientPorts;
-}
 
 interface Cluster {
   readonly untilComplete?: ((brokers: number) => Promise<void>) | undefined;
@@ -19,18 +12,6 @@ interface Starter {
 }
 
 /**
- * Connects like today's tests: with a `TurnClock`, without pings, and with group members in the test's thread. Only the
- * test's wall clock remains.
- */
-export function withTurnClock(client: InstalledClient): typeof connectWith {
-  const { startMemberHost: _, ...localMemberPorts } = client.systemClientPorts;
-  return (options, ports) => {
-    const clock = Object.assign(new TurnClock(), { wallMs: () => ports.clock.wallMs() });
-    return client.connectWith({ keepaliveTimeMs: 600_000, ...options }, { ...localMemberPorts, clock });
-  };
-}
-
-/**
  * Starts the brokers of a release's `TestCluster` with steady leaders, and with the listeners and defaults of
  * `InProcessCluster`.
  */
@@ -38,7 +19,7 @@ export function steadyClusters(released: Starter): Starter {
   return {
     async start(options = {}) {
       const { brokers = 3 } = options;
-      // Release 0.1.0 had no HTTP port, so its brokers would share the default one.
+      // The brokers would share the default HTTP port.
       const flags = ["--timing-election-timeout-ms", "60s", "--http-listen", "off", ...(options.flags ?? [])];
       const addresses: Record<string, string[]> = {};
       for (const protocol of ["amqp", "mqtt", "rocketmq"] as const) {
