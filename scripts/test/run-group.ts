@@ -3,9 +3,9 @@
  * file's tests.
  *
  * Node starts a process for each file, in which loading modules and compiling them again costs more than most tests do.
- * Node 20 has no option to share a process. A test file notices no difference, and still runs alone with `node --test`.
+ * With its own `--test-isolation=none`, the hooks of each file would run around the tests of all files. Here a test
+ * file notices no difference, and still runs alone with `node --test`.
  */
-import asyncHooks from "node:async_hooks";
 import { createRequire } from "node:module";
 import type { TestContext, TestOptions } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -40,7 +40,7 @@ const FLAGS_OF_NODE_20 = [
 ];
 
 /** Not imported, because the first import fixes the named exports for the whole process. */
-const nodeTest: typeof import("node:test") = withoutPromiseTracking(() => createRequire(import.meta.url)("node:test"));
+const nodeTest: typeof import("node:test") = createRequire(import.meta.url)("node:test");
 
 let collecting: Declarations | undefined;
 
@@ -123,20 +123,4 @@ function collectDeclarations(): void {
   };
   const hooks = HOOKS.map((kind) => [kind, (run: () => unknown): void => void current().hooks.push({ kind, run })]);
   Object.assign(nodeTest, { test, it: test, describe, suite: describe }, Object.fromEntries(hooks));
-}
-
-/**
- * With its first test, `node:test` installs an async hook that follows every promise, in order to name the test behind
- * an uncaught error. That makes code with many promises several times slower. Here the file that is running fails
- * instead. The module takes `createHook` when it is loaded.
- */
-function withoutPromiseTracking<T>(loadNodeTest: () => T): T {
-  const { createHook } = asyncHooks;
-  // Even a hook without callbacks would turn on the hooks of V8.
-  Object.assign(asyncHooks, { createHook: () => ({ enable() {}, disable() {} }) });
-  try {
-    return loadNodeTest();
-  } finally {
-    Object.assign(asyncHooks, { createHook });
-  }
 }
