@@ -44,7 +44,7 @@ simulation_chosen() {
 
 simulation_thorough() { node scripts/test/main.ts --thorough "$@"; }
 
-mutants() { node scripts/sim/mutants.ts "$@"; }
+mutants() { node --disable-warning=ExperimentalWarning scripts/sim/mutants.ts "$@"; }
 
 model() { node scripts/model.mjs "$@"; }
 

@@ -19,7 +19,7 @@ export interface Omission {
   readonly marks: readonly string[];
   readonly reason: string;
   /** The long suite that runs them or their equivalent. */
-  readonly suite?: "deploy" | "package" | "python_client" | "kafka" | "amqp" | "rocketmq";
+  readonly suite?: "clients" | "packages";
 }
 
 export interface Guide {

@@ -88,11 +88,11 @@ export const schemas: Guide = {
 export const python: Guide = {
   page: "docs/build/python.md",
   steps: [],
-  omissions: [{ marks: ["pip install ./python"], reason: "needs a registry", suite: "python_client" }],
+  omissions: [{ marks: ["pip install ./python"], reason: "needs a registry", suite: "clients" }],
 };
 
 export const pythonApps: Guide = {
   page: "docs/build/python-apps.md",
   steps: [],
-  omissions: [{ marks: ["quiremq worker jobs"], reason: "needs the installed Python package", suite: "python_client" }],
+  omissions: [{ marks: ["quiremq worker jobs"], reason: "needs the installed Python package", suite: "clients" }],
 };

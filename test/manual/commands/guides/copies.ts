@@ -69,7 +69,7 @@ export const clusterFile: Guide = {
     check("an omitted topic stays", "quire topic list", /notes[\s\S]*orders +6 [\s\S]*sensors/),
   ],
   omissions: [
-    { marks: ["helm upgrade", "kubectl"], reason: "needs Kubernetes; the Job is only rendered", suite: "deploy" },
+    { marks: ["helm upgrade", "kubectl"], reason: "needs Kubernetes; the Job is only rendered", suite: "packages" },
   ],
 };
 

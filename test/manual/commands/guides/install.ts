@@ -58,7 +58,7 @@ export const install: Guide = {
     {
       marks: ["useradd", "systemctl enable", "systemctl restart"],
       reason: "changes the machine; the brokers are started directly",
-      suite: "deploy",
+      suite: "packages",
     },
   ],
 };
@@ -79,11 +79,11 @@ export const deployment: Guide = {
     check("the files are installed", "ls etc/quire", /^broker\.crt\nbroker\.key\nca\.crt\nquire\.yaml\n$/),
   ],
   omissions: [
-    { marks: ["npm run deb", "apt install", "systemctl enable"], reason: "changes the machine", suite: "deploy" },
+    { marks: ["npm run deb", "apt install", "systemctl enable"], reason: "changes the machine", suite: "packages" },
     {
       marks: ["docker build", "docker run", "docker exec", "up --build", "exec broker-1"],
       reason: "needs a container engine",
-      suite: "deploy",
+      suite: "packages",
     },
     {
       marks: [
@@ -95,9 +95,9 @@ export const deployment: Guide = {
         "replicas=3",
       ],
       reason: "needs Kubernetes",
-      suite: "deploy",
+      suite: "packages",
     },
-    { marks: ["settings: { processes: auto }"], reason: "needs Helm; the chart is only rendered", suite: "deploy" },
+    { marks: ["settings: { processes: auto }"], reason: "needs Helm; the chart is only rendered", suite: "packages" },
   ],
 };
 
@@ -129,7 +129,7 @@ export const upgrades: Guide = {
     check("the record is kept", "quire consume orders --to-end", /^order-1$/m),
   ],
   omissions: [
-    { marks: ["npm install --global"], reason: "needs a registry", suite: "package" },
-    { marks: ["systemctl restart"], reason: "changes the machine; the broker is started directly", suite: "deploy" },
+    { marks: ["npm install --global"], reason: "needs a registry", suite: "packages" },
+    { marks: ["systemctl restart"], reason: "changes the machine; the broker is started directly", suite: "packages" },
   ],
 };

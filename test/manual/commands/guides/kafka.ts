@@ -82,7 +82,7 @@ export const kafka: Guide = {
     {
       marks: ["kafka-configs.sh", "kafka-console-share-consumer.sh"],
       reason: "needs Kafka's distribution; the Java client makes the same requests",
-      suite: "kafka",
+      suite: "clients",
     },
   ],
 };

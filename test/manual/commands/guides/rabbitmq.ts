@@ -79,7 +79,7 @@ export const rabbitmq: Guide = {
     {
       marks: ["export_definitions", "rabbitmq-plugins", "set_policy", "set_parameter", "clear_parameter"],
       reason: "needs a running RabbitMQ",
-      suite: "amqp",
+      suite: "clients",
     },
     { marks: ["celery --broker"], reason: "needs Celery and Flower" },
   ],

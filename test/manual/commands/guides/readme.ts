@@ -42,7 +42,7 @@ export const readme: Guide = {
     {
       marks: ["npm install --global", "npm install path/to/quiremq-0.", "npm install path/to/quiremq-client"],
       reason: "needs a registry",
-      suite: "package",
+      suite: "packages",
     },
   ],
 };

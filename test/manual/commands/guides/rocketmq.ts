@@ -43,7 +43,7 @@ export const rocketmq: Guide = {
     {
       marks: ["java -Dtls.enable"],
       reason: "needs a Java program; the other suite turns TLS on in code, not with these properties",
-      suite: "rocketmq",
+      suite: "clients",
     },
   ],
 };
