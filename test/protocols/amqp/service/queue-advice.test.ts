@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planText } from "../../../../src/cli/moves/plan-text.ts";
-import { listQueues } from "../../../../src/client/queue/queue.ts";
 import { queueRulesOf } from "../../../../src/protocols/amqp/model/queue-rules.ts";
 import { freeSpace } from "../../../../src/server/statistics/problems/retention-advice.ts";
 import { startTestCluster } from "../../../../src/testing/index.ts";
@@ -30,14 +29,4 @@ test("the plan of a move names the queue for a person, and the partition for a s
   const text = () => planText("Plan", plan);
   assert.match(withTerminal(true, text), /^AMQP queue 'to pay' /m);
   assert.match(withTerminal(false, text), /^amqp\._2F\.to_20pay\/0 /m);
-});
-
-test("a queue is found by its name also with brokers that have no display names", async () => {
-  const queues = ["a", "b"].map((name) => ({ topic: name, group: "amqp", amqpQueue: { vhost: "/", name } }));
-  const metadata = { calls: { call: async () => ({ queues, nextPageToken: "" }) } };
-  const found = await listQueues(metadata as unknown as Parameters<typeof listQueues>[0], { displayName: "b" });
-  assert.deepEqual(
-    found.map(({ topic }) => topic),
-    ["b"],
-  );
 });

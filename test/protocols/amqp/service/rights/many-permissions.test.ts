@@ -15,14 +15,16 @@ test("a denial among many permissions is decided by the newest rules, for all of
   const required = async (stale: readonly string[], newest: readonly string[]) => {
     let denied = stale;
     const names: string[] = [];
+    const denial = new Error("denied");
     const call = {
       permissions: { allows: ({ name }: Permission) => !denied.includes(name) } as Permissions,
       require: async (some: readonly Permission[]) => {
         denied = newest;
         names.push(...some.map(({ name }) => name).filter((name) => denied.includes(name)));
+        if (names.length > 0) throw denial;
       },
     };
-    await requireInSlices(call, immediateLane, needed);
+    await requireInSlices(call, immediateLane, needed).catch((thrown: unknown) => assert.equal(thrown, denial));
     return names;
   };
   assert.deepEqual(await required([], []), []);

@@ -85,7 +85,7 @@ claim("[v3 3.8.4-3] [v5 3.8.4-3..4]")(
   },
 );
 
-claim("[v3 3.3.5-1] [v5 3.3.4-2..3 3.3.4-5]")(
+claim("[v3 3.3.5-1] [v5 3.3.4-2..5]")(
   "overlapping subscriptions get one copy for each identifier, with its highest QoS",
   async (s) => {
     const { pub, sub } = await s.pair(0);

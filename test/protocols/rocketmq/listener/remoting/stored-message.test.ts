@@ -31,13 +31,16 @@ const recordWith = (headers: Record<string, string | Buffer>, value = Buffer.fro
 const read = (record: ReadRecord, at: Partial<StoredAt> = {}) =>
   parseMessages(storedMessage(record, { ...AT, ...at }))[0] ?? assert.fail();
 
+const OF_BROKER = { CLUSTER: "quire", MSG_REGION: "DefaultRegion", TRACE_ON: "true" };
+
 test("a consumer gets what its producer has sent", () => {
   const many = Object.fromEntries(Array.from({ length: 150 }, (_, at) => [`p${at}`, `é${at}`]));
   const properties = { UNIQ_KEY: "id", TAGS: "t", KEYS: "[a b", __SHARDINGKEY: "k", "rocketmq-tag": "x", ...many };
   const sent = { body: Buffer.from("body"), flag: -7, reconsumeTimes: 2, bornMs: 5, bornHost: "10.1.2.3:4567" };
   const record = recordOf({ ...sent, properties: new Map(Object.entries({ ...properties, WAIT: "true" })) });
   assert.deepEqual(read({ ...record, timestampMs: 9 }), {
-    ...{ ...sent, properties, topic: "t", queueId: 3, queueOffset: 2 ** 40, position: positionOf(AT) },
+    ...{ ...sent, topic: "t", queueId: 3, queueOffset: 2 ** 40, position: positionOf(AT) },
+    properties: { ...properties, ...OF_BROKER },
     ...{ sysFlag: 0, storeMs: 9, storeHost: "10.0.0.1:9876", preparedPosition: 0n },
   });
 });
@@ -62,7 +65,13 @@ test("the headers of another protocol cannot pose as properties, or displace the
       [RocketmqHeader.id]: "id",
     }),
   );
-  assert.deepEqual(properties, { UNIQ_KEY: "id", TAGS: "tag", a: "base64:YgJUQUdTAWZvcmdlZA==", bytes: "base64:/w==" });
+  assert.deepEqual(properties, {
+    ...OF_BROKER,
+    UNIQ_KEY: "id",
+    TAGS: "tag",
+    a: "base64:YgJUQUdTAWZvcmdlZA==",
+    bytes: "base64:/w==",
+  });
 });
 
 test("any record becomes a message that clients can decode", async () => {
