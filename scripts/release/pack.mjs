@@ -12,8 +12,7 @@ import { readManifest, root, run } from "../lib/project.mjs";
 const CLIENT_NAME = "quiremq-client";
 const CLIENT_EXPORTS = [".", "./outbox", "./fastify", "./nestjs", "./package.json"];
 const CLIENT_LIBRARIES = ["grpc"];
-/** The client hides this import from bundlers. Its other hidden imports are native, and only make it faster. */
-const ZSTD = "@bokuweb/zstd-wasm";
+/** The client hides these imports from bundlers. They are native, and only make it faster. */
 const ACCELERATORS = ["lz4-napi", "@node-rs/crc32"];
 
 /** Returns the path of the tarball. @param {string} destination */
@@ -41,7 +40,7 @@ export async function packClient(destination) {
     main,
     types,
     typesVersions: { "*": pick(typesVersions["*"], (name) => `./${name}` in exports) },
-    dependencies: pick(dependencies, (name) => packages.has(name) || name === ZSTD),
+    dependencies: pick(dependencies, (name) => packages.has(name)),
     peerDependencies: peers,
     peerDependenciesMeta: Object.fromEntries(Object.keys(peers).map((name) => [name, { optional: true }])),
   };

@@ -5,7 +5,7 @@ import { Compression } from "../base/records/record-batch.ts";
 import { bytesBesideValue, keyHash, type RecordCodec, type RecordLayout } from "../core/broker/formats/record-codec.ts";
 import { DeltaClearing } from "../wire/codecs/delta-clearing.ts";
 import { RecordsCursor, RecordsEncoder } from "../wire/codecs/records-codec.ts";
-import { codecName, hasNativeZstd, loadCodec } from "../wire/compression/codecs.ts";
+import { codecName, loadCodec } from "../wire/compression/codecs.ts";
 import { smallCodec } from "../wire/compression/small-codecs.ts";
 import { uncompressBatch } from "../wire/compression/uncompress-batch.ts";
 import { writeBatchHeader } from "../wire/kafka-batches/batch-header.ts";
@@ -64,9 +64,7 @@ export const recordCodec: RecordCodec = {
     const clearing = new DeltaClearing(records);
     while (clearing.advance(SLICE_BYTES)) await pause();
     if (clearing.output === records) return batch;
-    const given = codecName(batch.compression);
-    // Older releases of Node can only read zstd.
-    const name = given === undefined || (given === "zstd" && !hasNativeZstd) ? "gzip" : given;
+    const name = codecName(batch.compression) ?? "gzip";
     return {
       compression: Compression[name],
       uncompressedBytes: records.length,

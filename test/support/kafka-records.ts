@@ -1,7 +1,6 @@
 /** Writes and reads Kafka's record batches in the plainest way, independently of the product's code. */
 import assert from "node:assert/strict";
-import { gunzipSync, gzipSync } from "node:zlib";
-import { init as initZstd, decompress as unzstd, compress as zstd } from "@bokuweb/zstd-wasm";
+import { gunzipSync, gzipSync, zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { crc32c } from "@node-rs/crc32";
 import { compressFrameSync, decompressFrameSync } from "lz4-napi";
 import { compressSync as snappy, uncompressSync } from "snappy";
@@ -20,8 +19,6 @@ export const kafkaRecord = (key: string | null, value: string | null, timestampM
   timestampMs,
 });
 
-await initZstd();
-
 function xerial(bytes: Buffer): Buffer {
   const parts: Buffer[] = [Buffer.from("82534e41505059000000000100000001", "hex")];
   for (let at = 0; at < bytes.length; at += 32_768) {
@@ -38,7 +35,7 @@ export const PACKINGS = {
   snappy: [2, (bytes: Buffer): Buffer => snappy(bytes)],
   xerial: [2, xerial],
   lz4: [3, (bytes: Buffer): Buffer => compressFrameSync(bytes)],
-  zstd: [4, (bytes: Buffer): Buffer => Buffer.from(zstd(bytes, 1))],
+  zstd: [4, (bytes: Buffer): Buffer => zstdCompressSync(bytes)],
 } as const;
 export type Packing = keyof typeof PACKINGS;
 export const ALL_PACKINGS = Object.keys(PACKINGS) as Packing[];
@@ -122,7 +119,7 @@ const UNPACKINGS: readonly ((bytes: Buffer) => Buffer)[] = [
   (bytes) => gunzipSync(bytes),
   unsnappy,
   (bytes) => decompressFrameSync(bytes),
-  (bytes) => Buffer.from(unzstd(bytes, { defaultHeapSize: 4 * 1024 * 1024 })),
+  (bytes) => zstdDecompressSync(bytes),
 ];
 
 /** Checks a batch without gaps, and returns its records. */

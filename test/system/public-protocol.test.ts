@@ -4,7 +4,7 @@ import zlib, { crc32, gunzipSync, gzipSync } from "node:zlib";
 import * as grpc from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
 import { protoPath as healthProtoPath } from "grpc-health-check";
-import { type CompressionName, text } from "quiremq";
+import { text } from "quiremq";
 import { copyLimits } from "../../src/base/records/copied-batch.ts";
 import type { WriteCopyRequest } from "../../src/wire/generated/messages.ts";
 import type { Init } from "../../src/wire/messages/messages.ts";
@@ -194,7 +194,7 @@ test("an idempotent producer gets its id from any broker and writes each sequenc
 });
 
 test("records that the client has compressed are fetched unchanged, with each codec", async () => {
-  const codecs = ["gzip", "lz4", ...("zstdCompress" in zlib ? ["zstd"] : [])] as CompressionName[];
+  const codecs = ["gzip", "lz4", "zstd"] as const;
   const values = Array.from({ length: 2_000 }, (_, value) => `value ${value}`);
   for (const compression of codecs) {
     const [leader = 0] = await createTopic(`packed-${compression}`);

@@ -63,7 +63,7 @@ const producing = {
     ...compressionOption,
     describe:
       "Compression of batches. For JSON in bulk, choose zstd: it stores a fifth, " +
-      "and on Node 24 needs no more CPU time in total. On Node 20, none is fastest",
+      "and needs no more CPU time in total",
   },
   producers: countWithDefault(1, "Number of clients that produce"),
   processes: countWithDefault(1, "Number of processes that run these clients"),

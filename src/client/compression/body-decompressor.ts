@@ -2,7 +2,6 @@ import { crc32 } from "../../base/algorithms/crc32.ts";
 import { QuireError, toQuireError } from "../../base/errors.ts";
 import { KafkaCompression, kafkaCompressionOf, kafkaCompressionSet } from "../../base/records/kafka-batch.ts";
 import { Compression } from "../../base/records/record-batch.ts";
-import { hasNativeZstd } from "../../wire/compression/codecs.ts";
 import { uncompressBatch } from "../../wire/compression/uncompress-batch.ts";
 import { kafkaToRecords, plainKafkaToRecords } from "../../wire/kafka-batches/kafka-to-records.ts";
 import type { RecordBatch } from "../../wire/messages/messages.ts";
@@ -20,7 +19,7 @@ export type BatchBody = Buffer | QuireError;
 export const KAFKA_COMPRESSIONS = kafkaCompressionSet([
   KafkaCompression.none,
   KafkaCompression.gzip,
-  ...(hasNativeZstd ? [KafkaCompression.zstd] : []),
+  KafkaCompression.zstd,
 ]);
 
 const isCompressed = ({ isKafkaBatch, compression, body }: RecordBatch): boolean =>

@@ -133,8 +133,8 @@ export interface ConnectOptions extends Partial<NumberOptions>, SecurityOptions 
   readonly acks?: AcksName;
   /**
    * The compression of the batches that this client sends. Default: `none`. Batches below 1 KiB, and those that
-   * compression would not shrink, are sent uncompressed. `zstd` before Node 22.15, and `lz4` without the package
-   * `lz4-napi`, run on the main thread.
+   * compression would not shrink, are sent uncompressed. Without the package `lz4-napi`, `lz4` runs on the main
+   * thread.
    */
   readonly compression?: CompressionName;
   /**

@@ -9,7 +9,6 @@ import { importPackage } from "./import-package.ts";
 import { lz4FrameBytes } from "./lz4-frame.ts";
 import { compressLz4, uncompressLz4 } from "./portable-lz4.ts";
 import { zstdFrames } from "./zstd-frames.ts";
-import { loadWasmCompress, uncompressWithWasm } from "./zstd-wasm.ts";
 
 export interface Codec {
   compress(body: Buffer): Promise<Buffer>;
@@ -36,7 +35,6 @@ const byCode: Readonly<Record<number, CodecName>> = {
 /** Returns the codec name for a compression code, or undefined if the code is `none` or unknown. */
 export const codecName = (code: number): CodecName | undefined => byCode[code];
 
-/** Loads a codec. @throws QuireError UNSUPPORTED if it is not available in this process */
 export function loadCodec(name: CodecName): Promise<Codec> {
   switch (name) {
     case "gzip":
@@ -44,13 +42,9 @@ export function loadCodec(name: CodecName): Promise<Codec> {
     case "lz4":
       return loadLz4();
     case "zstd":
-      return loadZstd();
+      return Promise.resolve(zstd);
   }
 }
-
-/** Loads only the reading half of a codec. @throws QuireError UNSUPPORTED */
-export const loadUncompress = async (name: CodecName): Promise<Codec["uncompress"]> =>
-  name === "zstd" ? uncompressZstd : (await loadCodec(name)).uncompress;
 
 type Zip = (body: Buffer, options: object, done: (error: Error | null, result: Buffer) => void) => void;
 
@@ -92,31 +86,16 @@ const gzip: Codec = {
     ),
 };
 
-/** The zstd functions of `node:zlib`, which exist since Node 22.15. */
-interface ZstdZlib {
-  readonly zstdCompress: Zip;
-  readonly zstdDecompress: Zip;
-}
-
-/** The number of the parameter `ZSTD_d_windowLogMax` in zstd.h. */
-const ZSTD_WINDOW_LOG_MAX = 100;
 /**
  * Limits the memory for decompression. At the highest level, Kafka's Java producer demands a window of 128 MiB for a
  * batch of any size.
  */
 const WINDOW_BITS_MAX = 27;
 
-const nativeZstd = zlib as unknown as Partial<ZstdZlib>;
-export const hasNativeZstd = nativeZstd.zstdDecompress !== undefined;
-
-async function loadZstd(): Promise<Codec> {
-  const { zstdCompress } = nativeZstd;
-  if (zstdCompress === undefined) return { compress: await loadWasmCompress(), uncompress: uncompressZstd };
-  return {
-    compress: (body) => zip(zstdCompress, body, { chunkSize: chunkFor(body.length / 2) }),
-    uncompress: uncompressZstd,
-  };
-}
+const zstd: Codec = {
+  compress: (body) => zip(zlib.zstdCompress, body, { chunkSize: chunkFor(body.length / 2) }),
+  uncompress: uncompressZstd,
+};
 
 async function uncompressZstd(body: Buffer, bytesMax: number): Promise<Buffer> {
   const parts: Buffer[] = [];
@@ -132,9 +111,8 @@ async function uncompressZstd(body: Buffer, bytesMax: number): Promise<Buffer> {
 }
 
 function uncompressZstdFrame(frame: Buffer, bytesMax: number): Promise<Buffer> {
-  const { zstdDecompress } = nativeZstd;
-  if (zstdDecompress === undefined) return uncompressWithWasm(frame, bytesMax);
-  return zip(zstdDecompress, frame, { ...boundedBy(bytesMax), params: { [ZSTD_WINDOW_LOG_MAX]: WINDOW_BITS_MAX } });
+  const params = { [zlib.constants.ZSTD_d_windowLogMax]: WINDOW_BITS_MAX };
+  return zip(zlib.zstdDecompress, frame, { ...boundedBy(bytesMax), params });
 }
 
 const portableLz4: Codec = {

@@ -8,7 +8,6 @@ import { importPackage } from "./import-package.ts";
 import { compressLz4, uncompressLz4 } from "./portable-lz4.ts";
 import { blocksOf, statedSize } from "./snappy.ts";
 import { zstdFrames } from "./zstd-frames.ts";
-import { wasmLibrary } from "./zstd-wasm.ts";
 
 type Name = Exclude<keyof typeof KafkaCompression, "none">;
 
@@ -30,15 +29,20 @@ const codecs: { [name in Name]?: SmallCodec } = {
     uncompress: (body, maxOutputLength) => zlib.gunzipSync(body, { maxOutputLength, chunkSize }),
   },
   lz4: { compress: compressLz4, uncompress: uncompressLz4 },
+  zstd: {
+    compress: (body) => zlib.zstdCompressSync(body),
+    uncompress: (body, maxOutputLength) =>
+      zlib.zstdDecompressSync(onlyFrame(body, maxOutputLength), { maxOutputLength, chunkSize }),
+  },
 };
-const loading: { [name in Name]?: Promise<void> } = {};
+let loadingSnappy: Promise<void> | undefined;
 
-/** Returns undefined while the codec is being loaded, and if this process lacks it. */
+/** Returns undefined while snappy is being loaded, and if this process lacks it. */
 export function smallCodec(name: Name): SmallCodec | undefined {
-  if (name === "snappy" || name === "zstd") {
-    loading[name] ??= (name === "snappy" ? loadSnappy() : loadZstd()).then(
+  if (name === "snappy") {
+    loadingSnappy ??= loadSnappy().then(
       (codec) => {
-        codecs[name] = codec;
+        codecs.snappy = codec;
       },
       // The first reader that needs the package reports that it is missing.
       () => {},
@@ -57,24 +61,6 @@ async function loadSnappy(): Promise<SmallCodec> {
         throw new RangeError(`is not one block of at most ${bytesMax} bytes`);
       return uncompressSync(block) as Buffer;
     },
-  };
-}
-
-async function loadZstd(): Promise<SmallCodec> {
-  const { zstdCompressSync, zstdDecompressSync } = zlib as unknown as Partial<
-    Record<string, (body: Buffer, options?: object) => Buffer>
-  >;
-  if (zstdCompressSync !== undefined && zstdDecompressSync !== undefined) {
-    return {
-      compress: zstdCompressSync,
-      uncompress: (body, bytesMax) =>
-        zstdDecompressSync(onlyFrame(body, bytesMax), { maxOutputLength: bytesMax, chunkSize }),
-    };
-  }
-  const { compress, decompress } = await wasmLibrary();
-  return {
-    compress: (body) => Buffer.from(compress(body)),
-    uncompress: (body, bytesMax) => Buffer.from(decompress(onlyFrame(body, bytesMax), { defaultHeapSize: bytesMax })),
   };
 }
 

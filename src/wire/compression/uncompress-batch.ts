@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
-import { codecName, loadUncompress } from "./codecs.ts";
+import { codecName, loadCodec } from "./codecs.ts";
 
 /**
  * Returns the records of a compressed batch, whose checksum the caller has verified. `name` describes the batch in
@@ -31,7 +31,7 @@ export async function uncompressBatch(
   }
   let body: Buffer;
   try {
-    body = await (await loadUncompress(codec))(compressed, uncompressedBytes);
+    body = await (await loadCodec(codec)).uncompress(compressed, uncompressedBytes);
   } catch (cause) {
     if (cause instanceof QuireError)
       throw new QuireError(cause.reason, `${name} cannot be read: ${cause.message}`, { cause });

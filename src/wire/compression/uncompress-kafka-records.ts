@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { KafkaCompression } from "../../base/records/kafka-batch.ts";
-import { loadUncompress } from "./codecs.ts";
+import { loadCodec } from "./codecs.ts";
 import { uncompressSnappy } from "./snappy.ts";
 
 const NAMES = ["none", "gzip", "snappy", "lz4", "zstd"] as const satisfies readonly (keyof typeof KafkaCompression)[];
@@ -25,7 +25,7 @@ export async function uncompressKafkaRecords(compression: number, records: Buffe
       compression === KafkaCompression.gzip && records.length >= 4
         ? records.readUInt32LE(records.length - 4)
         : undefined;
-    return await (await loadUncompress(name))(records, bytesMax, expectedBytes);
+    return await (await loadCodec(name)).uncompress(records, bytesMax, expectedBytes);
   } catch (cause) {
     if (cause instanceof QuireError) throw cause;
     const why = cause instanceof Error ? cause.message : String(cause);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { compressFrameSync } from "lz4-napi";
 import { MIB } from "../../../src/base/limits.ts";
 import { BatchCompressor } from "../../../src/client/compression/batch-compressor.ts";
-import { type Codec, type CodecName, loadCodec, loadUncompress } from "../../../src/wire/compression/codecs.ts";
+import { type Codec, type CodecName, loadCodec } from "../../../src/wire/compression/codecs.ts";
 import { lz4FrameBytes } from "../../../src/wire/compression/lz4-frame.ts";
 import * as fc from "../../support/fast-check.ts";
 
@@ -70,7 +70,7 @@ test("frames of the reference programs of lz4 and zstd can be read", async () =>
   ];
   for (const frame of frames) assert.ok((await lz4.uncompress(Buffer.from(frame, "hex"), body.length)).equals(body));
   const zstdFrame = Buffer.from("28b52ffd045875000038616171756972650100272ac00245d2b0c0", "hex");
-  assert.ok((await (await loadUncompress("zstd"))(zstdFrame, body.length)).equals(body));
+  assert.ok((await (await loadCodec("zstd")).uncompress(zstdFrame, body.length)).equals(body));
 });
 
 test("property: the size of an LZ4 frame is never underestimated, and exact above the limit", async () => {

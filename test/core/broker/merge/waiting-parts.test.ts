@@ -26,7 +26,7 @@ import {
 import { until } from "../../../support/until.ts";
 import { busyLeader } from "./busy-leader.ts";
 
-before(() => until(() => smallCodec("snappy") !== undefined && smallCodec("zstd") !== undefined));
+before(() => until(() => smallCodec("snappy") !== undefined));
 
 const SEEDED = { seed: 1, numRuns: 60 };
 const recordOf = (value: string): KafkaRecord => kafkaRecord("key", value, BASE_TIMESTAMP_MS);

@@ -26,7 +26,7 @@ export const isMessageSet = (records: Buffer, produceVersion: number): boolean =
  * Converts the message sets of producers to batches. One instance serves all connections of a broker.
  *
  * One message set becomes one batch, so it is written as a whole. A compressed set is stored with gzip, which every
- * reader and every release of Node has.
+ * reader has.
  */
 export class FromMessageSets {
   readonly #slots = new Slots(CONVERSIONS_MAX);

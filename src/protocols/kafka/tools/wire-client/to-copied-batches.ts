@@ -15,7 +15,7 @@ import {
   readInt64BE,
 } from "../../../../base/records/kafka-batch.ts";
 import { Compression } from "../../../../base/records/record-batch.ts";
-import { loadCodec } from "../../../../wire/compression/codecs.ts";
+import { type CodecName, loadCodec } from "../../../../wire/compression/codecs.ts";
 import { uncompressKafkaRecords } from "../../../../wire/compression/uncompress-kafka-records.ts";
 import { GrowingBytes, signedSize } from "../../../../wire/kafka-batches/growing-bytes.ts";
 import { KafkaCursor } from "../../../../wire/kafka-batches/kafka-cursor.ts";
@@ -105,6 +105,12 @@ function afterVarint(bytes: Buffer, start: number): number {
   return at + 1;
 }
 
+/** The other batches get LZ4, because Quire's format has no snappy. */
+const CODECS: Readonly<Record<number, CodecName>> = {
+  [KafkaCompression.gzip]: "gzip",
+  [KafkaCompression.zstd]: "zstd",
+};
+
 async function copiedBatch(
   { baseOffset, output, recordCount, firstTimestampMs, maxTimestampMs }: Run,
   kafkaCompression: number,
@@ -114,10 +120,8 @@ async function copiedBatch(
   // The times of a batch are never negative, so a record without a timestamp gets a negative delta.
   const baseTimestampMs = Math.max(0, firstTimestampMs);
   const plain = plainKafkaToRecords(`the batch at offset ${baseOffset}`, { body, baseTimestampMs });
-  // Quire's format has no snappy, and zstd blocks the main thread of Node 20. One record may be too large for a batch
-  // unless it is compressed.
-  const codec =
-    kafkaCompression === KafkaCompression.gzip || kafkaCompression === KafkaCompression.zstd ? "gzip" : "lz4";
+  const codec = CODECS[kafkaCompression] ?? "lz4";
+  // One record may be too large for a batch unless it is compressed.
   const isCompressed =
     plain.length >= (kafkaCompression === KafkaCompression.none ? copyLimits.readBytes : COMPRESSED_BYTES_MIN);
   const records = isCompressed ? await (await loadCodec(codec)).compress(plain) : plain;

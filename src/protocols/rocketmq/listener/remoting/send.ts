@@ -7,7 +7,7 @@ import { sizeLimitsFor } from "../../../../server/routing/encode-batch.ts";
 import type { PlainRecord } from "../../../../server/routing/plain-record.ts";
 import { type WrittenPart, write, writeBacklog } from "../../../../server/routing/streams/write.ts";
 import type { SessionCall } from "../../../../server/security/session-call.ts";
-import { loadUncompress } from "../../../../wire/compression/codecs.ts";
+import { loadCodec } from "../../../../wire/compression/codecs.ts";
 import { findTopic } from "../route.ts";
 import { warnIgnored } from "../warn-ignored.ts";
 import { type Answer, type Command, ResponseCode } from "./command.ts";
@@ -170,8 +170,8 @@ export function plainBody(body: Buffer, sysFlag: number, bytesMax: number): Buff
   if (codec === undefined)
     throw new RemotingRefusal(ResponseCode.MESSAGE_ILLEGAL, "the compression is unknown; use ZLIB, LZ4 or ZSTD");
   if (codec !== "zlib")
-    return loadUncompress(codec)
-      .then((uncompress) => uncompress(body, bytesMax))
+    return loadCodec(codec)
+      .then(({ uncompress }) => uncompress(body, bytesMax))
       .catch(refuse);
   try {
     const chunkSize = Math.max(CHUNK_BYTES_MIN, Math.min(4 * body.length, bytesMax));
