@@ -49,10 +49,7 @@ const hook = createHook({
   },
 });
 
-/** NaN before Node 20.18. */
-const loopTurns = (): number =>
-  (performance as { nodeTiming?: { uvMetricsInfo?: { loopCount: number } } }).nodeTiming?.uvMetricsInfo?.loopCount ??
-  Number.NaN;
+const loopTurns = (): number => performance.nodeTiming.uvMetricsInfo.loopCount;
 
 if (isMainThread) {
   let turnsBefore = 0;

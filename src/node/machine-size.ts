@@ -32,21 +32,19 @@ export function fittingProcesses({ cores, memoryBytes }: MachineSize, settingByt
 }
 
 /**
- * Returns the lowest CPU limit of this process's control groups and their parents, in cores, or Infinity. Node 20
- * ignores these limits. A container may see its own group as the root, which is one of the parents.
+ * Returns the lowest CPU limit of this process's control group of version 1 and its parents, in cores, or Infinity.
+ * `availableParallelism` follows only version 2. A container may see its own group as the root, which is one of the
+ * parents.
  */
 export function coreLimit(read: ReadText): number {
   let lowest = Number.POSITIVE_INFINITY;
   for (const [, controllers = "", path = ""] of read("/proc/self/cgroup").matchAll(/^\d+:([^:]*):(\/.*)$/gm)) {
-    const isVersion2 = controllers === "";
-    if (!isVersion2 && !controllers.split(",").includes("cpu")) continue;
+    if (!controllers.split(",").includes("cpu")) continue;
     for (const group of withParents(path)) {
       const folder = posix.join("/sys/fs/cgroup", controllers, group);
-      const [quota, period] = isVersion2
-        ? read(posix.join(folder, "cpu.max")).split(" ")
-        : ["cpu.cfs_quota_us", "cpu.cfs_period_us"].map((name) => read(posix.join(folder, name)));
-      // Without a limit, the quota is "max" or -1.
-      const cores = Number(quota) / Number(period);
+      const numberIn = (file: string): number => Number(read(posix.join(folder, file)));
+      // Without a limit, the quota is -1.
+      const cores = numberIn("cpu.cfs_quota_us") / numberIn("cpu.cfs_period_us");
       if (cores > 0) lowest = Math.min(lowest, cores);
     }
   }

@@ -15,10 +15,12 @@ test("a machine fits one broker for every two cores, as far as its memory allows
 });
 
 test("the lowest CPU limit of a control group and its parents counts", () => {
-  const service = "0::/system.slice/quire.service\n";
-  const files = { "/system.slice/quire.service/cpu.max": "max 100000\n", "/system.slice/cpu.max": "450000 100000\n" };
-  assert.equal(limitOf(service, { ...files, "/cpu.max": "800000 100000\n" }), 4.5);
-  assert.equal(limitOf(service, { "/cpu.max": "max 100000\n" }), Number.POSITIVE_INFINITY);
+  const limited = (group: string, quota: number) => ({
+    [`/cpu${group}/cpu.cfs_quota_us`]: `${quota}\n`,
+    [`/cpu${group}/cpu.cfs_period_us`]: "100000\n",
+  });
+  const files = { ...limited("/slice/quire", -1), ...limited("/slice", 450_000), ...limited("", 800_000) };
+  assert.equal(limitOf("4:cpu:/slice/quire\n", files), 4.5);
   assert.equal(limitOf("", {}), Number.POSITIVE_INFINITY);
 });
 

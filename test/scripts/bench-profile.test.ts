@@ -158,7 +158,7 @@ test("no figures per batch are shown if a broker has ended with its count", () =
 });
 
 test("a thread's times are read even if its name contains spaces and parentheses", () => {
-  assert.deepEqual(parseThreadTime("7 (a) b) S 1 1 1 0 -1 0 0 0 0 0 250 50 0 0", 9), {
+  assert.deepEqual(parseThreadTime("7 (a) b) S 1 1 1 0 -1 0 0 0 0 0 250 50 0 0"), {
     kind: "pool",
     userSeconds: 2.5,
     kernelSeconds: 0.5,

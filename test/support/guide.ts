@@ -59,7 +59,7 @@ export class Guide {
     const { body, imported } = await resolveImports(this.take(text, options.replace), options.imports ?? {});
     const { code } = await transform(`return (async () => {\n${body}\nreturn ${options.result ?? ""};\n})();`, {
       loader: "ts",
-      target: "node20",
+      target: "node26",
       tsconfigRaw: { compilerOptions: { experimentalDecorators: true } },
     });
     const scope = { ...names, ...imported };

@@ -20,7 +20,7 @@ export interface NodeStart {
 export const machineFacts = (): Pick<MemoryFacts, "machineBytes" | "limitBytes" | "cores"> => ({
   cores: availableParallelism(),
   machineBytes: totalmem(),
-  limitBytes: process.constrainedMemory() ?? 0,
+  limitBytes: process.constrainedMemory(),
 });
 
 /** Returns the flags about the heap, also those in `NODE_OPTIONS`. V8 accepts `_` for `-`, and a single dash. */

@@ -342,10 +342,7 @@ export function frameOf(header: FrameHeader, content: Buffer): Frame {
   };
 }
 
-/**
- * Marks a new frame as one whose body was not read. A spread would give each frame a hidden class of its own, which
- * slows down all code that reads frames.
- */
+/** Marks a new frame as one whose body was not read. */
 export const asOutline = (frame: Frame, { bodyBytes }: FrameHeader): Frame =>
   Object.assign(frame, { omittedBytes: bodyBytes });
 

@@ -1,15 +1,15 @@
 /**
  * Gives the process of a broker the heap that its memory allows.
  *
- * V8 reads the sizes of the heap only at its start, in every version of Node. A parent that starts a broker passes them
- * as flags. Any other broker replaces its process with `execve`, which keeps the process id, the signals and the exit
- * code; a child process or a worker thread would not. Without `execve` (Windows, and Node before 22.15), a start script
- * such as the systemd unit asks for `missingNodeOptions` first. Otherwise Node's own sizes remain, which also follow
- * the machine or container. The growth of the heap can be set at any time.
+ * V8 reads the sizes of the heap only at its start. A parent that starts a broker passes them as flags. Any other
+ * broker replaces its process with `execve`, which keeps the process id, the signals and the exit code; a child process
+ * or a worker thread would not. Windows has no `execve`, so a start script there asks for `missingNodeOptions` first.
+ * Otherwise Node's own sizes remain, which also follow the machine or container. The growth of the heap can be set at
+ * any time.
  */
 import { statSync } from "node:fs";
 import v8 from "node:v8";
-import { BUFFER_POOL_BYTES, brokerBufferFlags } from "../../base/heap/buffer-flags.ts";
+import { BUFFER_POOL_BYTES } from "../../base/heap/buffer-flags.ts";
 import { growthPercent, type HeapPlan, heapPlan } from "../../base/heap/heap-plan.ts";
 import { heapFlagsOf, machineFacts, NO_PRETENURING, type NodeStart, plannedStart } from "../../base/heap/node-start.ts";
 import { YoungGrowth } from "../../base/heap/young-growth.ts";
@@ -25,8 +25,6 @@ const LIVE_MIB_AT_START = 32;
 /** The start of a JSON string that names an open file of this process. */
 const DESCRIPTOR_PATH = /"\/(dev\/stdin|dev\/fd\/|proc\/self\/fd\/)/;
 
-type Execve = (file: string, args: readonly string[], environment: NodeStart["environment"]) => never;
-
 const ownStart = (): NodeStart => ({ flags: process.execArgv, environment: process.env });
 
 const planOf = ({ processes, memoryBytes, cache, produce, tiering }: Config): HeapPlan =>
@@ -41,17 +39,15 @@ const planOf = ({ processes, memoryBytes, cache, produce, tiering }: Config): He
 /** Returns how Node must be started for a broker with these settings. */
 export const brokerStart = (config: Config): NodeStart => plannedStart(planOf(config), ownStart());
 
-const ownExecve = (): Execve | undefined => {
-  const { execve, permission } = process as { execve?: Execve; permission?: unknown };
-  return process.platform === "win32" || permission !== undefined ? undefined : execve;
-};
+/** Node's permission model may refuse `execve`. */
+const canRestart = (): boolean => process.platform !== "win32" && process.permission === undefined;
 
 /**
- * Returns the flags to add to `NODE_OPTIONS` if `quire server` cannot size its heap with this Node. `NODE_OPTIONS`
- * takes only the maximum sizes and the number of V8's threads.
+ * Returns the flags to add to `NODE_OPTIONS` if `quire server` cannot restart itself. `NODE_OPTIONS` takes only the
+ * maximum sizes and the number of V8's threads.
  */
 export const missingNodeOptions = (config: Config): string[] =>
-  ownExecve() !== undefined || config.processes > 1
+  canRestart() || config.processes > 1
     ? []
     : plannedStart(planOf(config), { flags: [], environment: process.env }).flags.filter((flag) =>
         /^--(max-|v8-pool-size)/.test(flag),
@@ -59,8 +55,7 @@ export const missingNodeOptions = (config: Config): string[] =>
 
 /** Starts this command again in the same process, if it lacks flags and nothing is lost by that. Otherwise returns. */
 export function restartWithHeapFlags(config: Config, settingsFile: string | undefined): void {
-  const execve = ownExecve();
-  if (execve === undefined) return;
+  if (!canRestart()) return;
   // The channel to a parent and other inherited descriptors would be closed, and a pipe can be read only once.
   if (process.send !== undefined || DESCRIPTOR_PATH.test(JSON.stringify([config, settingsFile]))) return;
   if (settingsFile !== undefined && !statSync(settingsFile).isFile()) return;
@@ -68,7 +63,7 @@ export function restartWithHeapFlags(config: Config, settingsFile: string | unde
   if (process.execArgv.some((flag) => flag.startsWith("--inspect"))) return;
   const { flags, environment } = brokerStart(config);
   if (flags.length === process.execArgv.length && process.env["UV_THREADPOOL_SIZE"] !== undefined) return;
-  execve(process.execPath, [process.argv0, ...flags, ...process.argv.slice(1)], environment);
+  process.execve?.(process.execPath, [process.argv0, ...flags, ...process.argv.slice(1)], environment);
 }
 
 /** Sets what V8 accepts while it runs, and logs the sizes that are in force. */
@@ -79,8 +74,6 @@ export function fitHeap(config: Config, logger: Logger): void {
   if (!flags.some((flag) => flag.includes("pretenuring"))) v8.setFlagsFromString(NO_PRETENURING);
   if (!flags.some((flag) => flag.includes("heap-growing"))) steerGrowth(Math.min(oldSpaceMibMax, heapMibMax));
   if (!flags.some((flag) => flag.includes("growth-factor"))) steerYoungGrowth();
-  if (!flags.some((flag) => flag.includes("new-space-capacity")))
-    for (const flag of brokerBufferFlags) v8.setFlagsFromString(flag);
   Buffer.poolSize = BUFFER_POOL_BYTES;
   // These flags would replace the limits of threads that start later, such as the console's.
   for (const size of ["max-semi", "initial-old", "max-old"]) v8.setFlagsFromString(`--${size}-space-size=0`);

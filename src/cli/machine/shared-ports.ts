@@ -10,7 +10,7 @@ const WAITING_MAX = 50_000;
 /**
  * Accepts the connections of the ports that the brokers of a machine share, and hands them to the brokers in turn. The
  * supervisor reads none of their bytes. If all brokers accepted on one socket, the kernel would prefer one of them, and
- * `reusePort` needs Linux and Node 22.12.
+ * `reusePort` does not work on macOS and Windows.
  *
  * A port is open only while a broker listens, so that a load balancer notices a machine that serves nobody.
  */

@@ -7,7 +7,8 @@ const DEPTH_MAX = 50;
 
 /**
  * Formats an object like `printJson`, with stored JSON as the value of one field. The stored text is only indented,
- * because parsing would round its large numbers, and Node 20 has no `JSON.rawJSON`.
+ * because parsing would round its large numbers. A reviver with `JSON.rawJSON` would keep them, but it overflows the
+ * stack at about 3,000 levels.
  *
  * @param stored must be valid JSON
  */

@@ -10,7 +10,7 @@ interface Failure {
 }
 
 /** In Jest, the errors of Node's own modules are no instances of `Error`. */
-const isError = (value: unknown): value is Error => value instanceof Error || types.isNativeError(value);
+const isError = (value: unknown): value is Error => value instanceof Error || Error.isError(value);
 
 /** Whether a value has exactly the shape of an element of `Promise.allSettled`. */
 export function isSettlement(value: unknown): value is PromiseSettledResult<unknown> {

@@ -41,10 +41,7 @@ export class TransactionRunner {
   readonly #committer: Committer;
   readonly #clock: Clock;
   readonly #options: ClientOptions;
-  /**
-   * Finds nested transactions. It is enabled only while a function runs, because it slows down all promises of the
-   * process in Node 20.
-   */
+  /** Finds nested transactions. */
   readonly #enclosing = new AsyncLocalStorage<Transaction>();
   readonly #running = new Set<Transaction>();
   /**
@@ -113,10 +110,7 @@ export class TransactionRunner {
     } finally {
       tx.end();
       this.#running.delete(tx);
-      if (this.#running.size === 0) {
-        this.#enclosing.disable();
-        this.#whenIdle?.();
-      }
+      if (this.#running.size === 0) this.#whenIdle?.();
     }
     if (tx.records.length > 0 || tx.offset !== undefined) await this.#commit(tx, signal);
     return { value, records: tx.records.map(resultOf) };

@@ -122,7 +122,6 @@ export class SegmentedLogs {
     const markFailure = (): void => {
       if (this.#smallLogs.has(key)) this.#failureMarks.add(key);
     };
-    // No spread, because it would give the options of each log a hidden class of their own.
     const options = {
       files,
       verifierFiles: this.#verifierFiles,

@@ -17,10 +17,7 @@ export interface FetchedRecords extends Omit<FetchResult, "frames"> {
   readonly batches: readonly FetchedBatch[];
 }
 
-/**
- * Returns the batch of a frame. Copies each field by name, because object spread would make V8 create a hidden class
- * for every batch, which takes microseconds.
- */
+/** Returns the batch of a frame. Copying each field by name takes less than half the time of a spread. */
 export const fetchedBatch = ({ batch, baseOffset, term, bodyFormat, body }: Frame): FetchedBatch => ({
   baseOffset,
   term,

@@ -77,7 +77,6 @@ function topicState(placement: Placement, reports: readonly TopicReport[], repor
   // While a leadership moves, neither the former nor the new leader may have reported the partition.
   const isTrafficKnown = led + leaderless >= topic.partitions && reported.isSupersetOf(leaders);
   const traffic = reports.some(hasTraffic) ? sum(reports) : NO_TRAFFIC;
-  // The fields are listed one by one, because a literal that begins with a spread costs a hidden class for each topic.
   return {
     topic,
     leaders,

@@ -147,7 +147,7 @@ export class Testbed implements AsyncDisposable {
    * The free space on the disk of the benchmark's own brokers. Undefined if the benchmark measures a running cluster.
    */
   get freeBytes(): number | undefined {
-    return this.#folder === undefined ? undefined : freeBytesOf(this.#folder, statfsSync(this.#folder));
+    return this.#folder === undefined ? undefined : freeBytesOf(statfsSync(this.#folder));
   }
 
   /**

@@ -1,7 +1,6 @@
 /** Makes a stream of large messages cheaper for the server that receives it. */
 import type { ServerHttp2Stream } from "node:http2";
 import type { Readable } from "node:stream";
-import { MessageChannel, type MessagePort } from "node:worker_threads";
 import { KIB } from "../../base/limits.ts";
 
 /** Smaller buffers cost the collector less than their transfer costs. */
@@ -23,8 +22,6 @@ interface Decoder {
   /** Keeps slices of the chunks until their message is complete, and then returns a copy. */
   write(chunk: Buffer): Buffer[];
 }
-
-let closedPort: MessagePort | undefined;
 
 /**
  * Call it only after the caller has logged in, because `UnfinishedRequests` counts the chunks until then. Does nothing
@@ -91,13 +88,9 @@ function freeReadBuffers(stream: ServerHttp2Stream, decoder: Decoder): void {
 }
 
 /**
- * A transfer to a closed port detaches the buffers and drops their memory. A forgotten view is then empty, so it can
- * never show the bytes of another message.
+ * Detaches the buffers and drops their memory. A forgotten view is then empty, so it can never show the bytes of
+ * another message.
  */
 function free(buffers: readonly ArrayBuffer[]): void {
-  if (closedPort === undefined) {
-    closedPort = new MessageChannel().port1;
-    closedPort.close();
-  }
-  closedPort.postMessage(undefined, [...buffers]);
+  for (const buffer of buffers) buffer.transfer(0);
 }

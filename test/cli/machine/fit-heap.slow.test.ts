@@ -11,7 +11,7 @@ import { V8_THREADS_MAX } from "../../../src/base/heap/heap-plan.ts";
 import { measureMachine } from "../../../src/node/machine-size.ts";
 import { QUIRE } from "../../support/run-quire.ts";
 
-const canRestart = "execve" in process && process.platform !== "win32";
+const canRestart = process.platform !== "win32";
 
 /** Runs a broker until it serves, stops it with SIGTERM, and returns its line about the heap. */
 async function heapLine(context: TestContext, nodeOptions: string, flags: string[]): Promise<Record<string, unknown>> {
@@ -44,7 +44,7 @@ test("a plain broker sizes its heap in the process that was started, keeps the u
   else assert.deepEqual([line["nodeFlags"], line["threads"]], ["--max-old-space-size=200", 4]);
 });
 
-test("with the options that quire config prints, a broker has its planned heap in every version of Node", async (context) => {
+test("with the options that quire config prints, a broker has its planned heap", async (context) => {
   const flags = ["--memory-bytes", "1GiB"];
   const nodeOptions = execFileSync(process.execPath, [QUIRE, "config", "--node-options", ...flags], {
     encoding: "utf8",
@@ -68,16 +68,6 @@ test("V8 enlarges the space for new objects only when the broker has seen freque
   const [atStart, afterRare, afterFrequent] = JSON.parse(output);
   assert.ok(afterRare === atStart && afterFrequent > afterRare, output);
 });
-
-// Later versions of V8 have no such flag. CI also runs this file on Node 20 and 24.
-if (Number.parseInt(process.versions.v8, 10) <= 13) {
-  test("a broker frees dead buffers before they make V8 collect the whole heap", () => {
-    const program = join(import.meta.dirname, "dead-buffers-program.ts");
-    const flags = ["--no-concurrent-array-buffer-sweeping"];
-    const mostMib = Number(execFileSync(process.execPath, [...flags, program], { encoding: "utf8" }));
-    assert.ok(mostMib < 48, `${mostMib} MiB`);
-  });
-}
 
 test("this version of Node knows the flags for fast clients", () => {
   assert.equal(execFileSync(process.execPath, [...fastClientFlags, "--print", "1 + 1"], { encoding: "utf8" }), "2\n");

@@ -5,7 +5,7 @@ import { checkCompatibility, QuireError, type SendOptions } from "../../../src/c
 import { circular, deepList, HUGE_TEXT } from "../../support/extreme-values.ts";
 import { connected } from "../harness.ts";
 
-/** Newer releases of Node write plain objects without recursion, but not those with `toJSON`. */
+/** V8 writes plain objects without recursion, but not those with `toJSON`. */
 const endless = (): object => ({ toJSON: () => [endless()] });
 
 test("a value that JSON cannot express is refused with the reason", async (context) => {

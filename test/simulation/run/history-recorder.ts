@@ -38,7 +38,6 @@ export class HistoryRecorder {
   send(details: SendDetails): (outcome: Outcome) => void {
     const { client, partition, value, digest, acks, mayRepeat, call } = details;
     const outcome: Outcome = { kind: "unknown" };
-    // Without a spread, because there are many of these objects and spread ones share no hidden class.
     const send: Growing<Send> = {
       client,
       partition,

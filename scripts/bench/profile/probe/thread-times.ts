@@ -1,11 +1,15 @@
 /** Reads the processor time of each thread of this process from Linux's `/proc`. */
-import { existsSync, opendirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import type { ThreadKind, ThreadTime } from "./probe-messages.ts";
 
 const TASKS = "/proc/self/task";
 const TICKS_PER_SECOND = 100;
-/** Node 20 does not name its threads. After the main thread it starts a scheduler and four workers for V8. */
-const V8_THREADS = 5;
+/** Parts of the names of threads. All others count as the pool. */
+const KINDS: readonly (readonly [name: RegExp, kind: ThreadKind])[] = [
+  [/MainThread/, "event loop"],
+  [/ProfEvntProc/, "profiler"],
+  [/V8Worker|DelayedTask/, "V8"],
+];
 
 export type ThreadTimes = ReadonlyMap<string, ThreadTime>;
 
@@ -13,28 +17,22 @@ export type ThreadTimes = ReadonlyMap<string, ThreadTime>;
 export function readThreadTimes(): ThreadTimes {
   const times = new Map<string, ThreadTime>();
   if (!existsSync(TASKS)) return times;
-  // Unlike `readdirSync`, this keeps the order in which the threads were started.
-  const folder = opendirSync(TASKS);
-  for (let entry = folder.readSync(); entry !== null; entry = folder.readSync()) {
+  for (const id of readdirSync(TASKS)) {
     try {
-      times.set(entry.name, parseThreadTime(readFileSync(`${TASKS}/${entry.name}/stat`, "utf8"), times.size));
+      times.set(id, parseThreadTime(readFileSync(`${TASKS}/${id}/stat`, "utf8")));
     } catch {
       // The thread has just ended. Its time remains part of the time of the process.
     }
   }
-  folder.closeSync();
   return times;
 }
 
-/** @param position of the thread in the order of their starts */
-export function parseThreadTime(stat: string, position: number): ThreadTime {
+export function parseThreadTime(stat: string): ThreadTime {
   const nameEnd = stat.lastIndexOf(")");
   const fields = stat.slice(nameEnd + 2).split(" ");
-  const isProfiler = stat.slice(0, nameEnd).includes("ProfEvntProc");
-  const kind: ThreadKind =
-    position === 0 ? "event loop" : isProfiler ? "profiler" : position <= V8_THREADS ? "V8" : "pool";
+  const name = stat.slice(0, nameEnd);
   return {
-    kind,
+    kind: KINDS.find(([pattern]) => pattern.test(name))?.[1] ?? "pool",
     userSeconds: Number(fields[11]) / TICKS_PER_SECOND,
     kernelSeconds: Number(fields[12]) / TICKS_PER_SECOND,
   };

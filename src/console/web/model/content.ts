@@ -1,5 +1,4 @@
 import type { Data, NewData } from "../../api/messages.ts";
-import { base64Of, bytesOfHex } from "./hex.ts";
 
 /** A key, a value or the value of a header while it is edited. */
 export interface Content {
@@ -14,13 +13,13 @@ function bytesOf({ format, text }: Content): Uint8Array | undefined {
   if (format === "base64") return bytesOfBase64(text);
   if (format !== "hex") return new TextEncoder().encode(text);
   const digits = text.replace(/\s/g, "");
-  return digits.length % 2 === 0 && /^[0-9a-f]*$/i.test(digits) ? bytesOfHex(digits) : undefined;
+  return digits.length % 2 === 0 && /^[0-9a-f]*$/i.test(digits) ? Uint8Array.fromHex(digits) : undefined;
 }
 
 /** Ignores white space, because tools wrap long lines. The padding is optional. */
 function bytesOfBase64(text: string): Uint8Array | undefined {
   try {
-    return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+    return Uint8Array.fromBase64(text);
   } catch {
     return undefined;
   }
@@ -43,14 +42,14 @@ function asText(bytes: Uint8Array): Content | undefined {
 /** The preview must hold all of the data. */
 export function editable({ kind, preview }: Data): Content {
   if (kind === "none") return { format: "none", text: "" };
-  const bytes = kind === "binary" ? bytesOfHex(preview) : new TextEncoder().encode(preview);
+  const bytes = kind === "binary" ? Uint8Array.fromHex(preview) : new TextEncoder().encode(preview);
   return asText(bytes) ?? asHex(bytes);
 }
 
 /** Returns the same bytes in another format, or undefined if that format cannot hold them. */
 export function converted(content: Content, format: Exclude<Content["format"], "none">): Content | undefined {
   const bytes = bytesOf(content);
-  if (format === "base64") return bytes && { format, text: base64Of(bytes) };
+  if (format === "base64") return bytes && { format, text: bytes.toBase64() };
   return bytes && (format === "hex" ? asHex(bytes) : asText(bytes));
 }
 
@@ -59,5 +58,5 @@ export const isValidContent = (content: Content): boolean => bytesOf(content) !=
 /** Undefined for no content, and for invalid content. */
 export function newDataOf(content: Content): NewData | undefined {
   const bytes = content.format === "none" ? undefined : bytesOf(content);
-  return bytes && { encoding: "base64", data: base64Of(bytes) };
+  return bytes && { encoding: "base64", data: bytes.toBase64() };
 }

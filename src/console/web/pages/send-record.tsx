@@ -1,7 +1,6 @@
 import { signal, useSignal } from "@preact/signals";
 import type { NewData, NewRecord, SentAnswer, WholeRecord } from "../../api/messages.ts";
 import { formatBytes } from "../model/format.ts";
-import { base64Of, bytesOfHex } from "../model/hex.ts";
 import { ActionRow } from "../parts/confirm.tsx";
 import { Dialog, openDialog } from "../parts/dialog.tsx";
 import { Field, useForm } from "../parts/field.tsx";
@@ -95,7 +94,9 @@ function headerOf(line: string): { readonly name: string; readonly value: NewDat
 }
 
 const newData = ({ kind, preview }: WholeRecord["key"]): NewData =>
-  kind === "binary" ? { encoding: "base64", data: base64Of(bytesOfHex(preview)) } : { encoding: "text", data: preview };
+  kind === "binary"
+    ? { encoding: "base64", data: Uint8Array.fromHex(preview).toBase64() }
+    : { encoding: "text", data: preview };
 
 /** Sends a copy of a record to the same partition, so that it comes after those with the same key. */
 export const sendAgain = (topic: string, record: WholeRecord): void =>

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
 import type { Data, WholeRecord } from "../../api/messages.ts";
 import { formatBytes, formatCount } from "../model/format.ts";
-import { bytesOfHex, hexLines } from "../model/hex.ts";
+import { hexLines } from "../model/hex.ts";
 import { type JsonNode, parseJsonTree } from "../model/json-tree.ts";
 import { Choice } from "../parts/choice.tsx";
 import { JsonView } from "./json-view.tsx";
@@ -70,7 +70,7 @@ function Content({
   readonly tree: JsonNode | undefined;
 }) {
   const bytes = useMemo(
-    () => (kind === "binary" ? bytesOfHex(preview) : new TextEncoder().encode(preview)),
+    () => (kind === "binary" ? Uint8Array.fromHex(preview) : new TextEncoder().encode(preview)),
     [kind, preview],
   );
   if (view === "json" && tree !== undefined) return <JsonView node={tree} />;

@@ -147,7 +147,7 @@ export class ChunkDirectory implements ModuleState {
   }
 }
 
-/** Copies each field by name, because object spread would make V8 create a hidden class for every chunk. */
+/** Copies only the fields of a chunk. The arguments may have others. */
 export const chunkOf = (
   { from, to, index, bytes }: Omit<Chunk, keyof ChunkSummary>,
   { records, hiddenBytes, maxTimestampMs, newestMs }: ChunkSummary,

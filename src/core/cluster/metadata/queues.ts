@@ -143,8 +143,7 @@ export class Queues implements MetadataSection, QueuesView {
 
   setAmqp(id: number, amqp: ServedQueue): void {
     this.#ofAmqp.add(id);
-    // A literal that begins with a spread would cost a hidden class for each group.
-    this.#store(this.#groups, Object.assign({}, this.#existing(id), { amqp }));
+    this.#store(this.#groups, { ...this.#existing(id), amqp });
   }
 
   deleteForAmqp(id: number): void {

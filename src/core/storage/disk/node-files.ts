@@ -174,7 +174,7 @@ export const nodeFiles: Files = {
 
   async space(path) {
     const stats = await fsp.statfs(path);
-    return { sizeBytes: sizeBytesOf(path, stats), freeBytes: freeBytesOf(path, stats) };
+    return { sizeBytes: sizeBytesOf(stats), freeBytes: freeBytesOf(stats) };
   },
 };
 

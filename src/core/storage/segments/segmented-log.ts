@@ -100,7 +100,6 @@ export class SegmentedLog implements Log {
     const window = options.tailCache.window();
     this.#window = window;
     this.#checkpoint = new CheckpointFile(files, folder, () => this.#image());
-    // No spread, because it would cost two hidden classes for each log.
     this.#writer = new LogWriter({
       files,
       folder,

@@ -366,7 +366,6 @@ export class AmqpObjects implements ProtocolSection {
         ? createStorage(queue, topic, context)
         : { ...adoptStorage(queue, topic, context.sections), change: NO_CHANGE };
     this.#nextId += 1;
-    // A literal that begins with a spread would cost a hidden class for each queue.
     this.#store.setQueue({
       durable,
       exclusive: false,
@@ -447,8 +446,7 @@ export class AmqpObjects implements ProtocolSection {
       if (before.policy !== changed.name && !matches(before.rules.type, before.name)) continue;
       const policy = policies.policyFor(before.rules.type, before.name);
       if (policy?.name === before.policy && before.policy !== changed.name) continue;
-      // A literal that begins with a spread would cost a hidden class for each queue.
-      const queue = Object.assign({}, before, { policy: policy?.name, rules: rulesOf(before, policy) });
+      const queue = { ...before, policy: policy?.name, rules: rulesOf(before, policy) };
       this.#store.setQueue(queue);
       const change = updateStorage(queue, before.rules, context);
       if (change !== NO_CHANGE) changes.push(change);

@@ -54,11 +54,10 @@ export function createStorage(
       retryAfterMs: 10,
     });
   const { topicId, createdMs, placements } = topic;
-  // With spreads, the settings of each queue would have a hidden class of their own.
   const spec = {
     ...topic.spec,
     name,
-    settings: Object.assign({}, topic.spec.settings, ownedTopicSettings(queue.rules)),
+    settings: { ...topic.spec.settings, ...ownedTopicSettings(queue.rules) },
   };
   const { change } = topics.commands["create-topic"](
     { kind: "create-topic", topicId, createdMs, placements, spec },

@@ -1,7 +1,6 @@
 /** The dialog that gets messages from a queue, and the section that shows them. */
 import type { AmqpDetails, AmqpGetMode } from "../../../client/index.ts";
 import { formatBytes, formatCount, plural } from "../../../console/web/model/format.ts";
-import { bytesOfHex } from "../../../console/web/model/hex.ts";
 import { ValueView } from "../../../console/web/pages/value-view.tsx";
 import { ActionRow } from "../../../console/web/parts/confirm.tsx";
 import { Dialog, openDialog } from "../../../console/web/parts/dialog.tsx";
@@ -158,7 +157,7 @@ function Message({ message, number }: { readonly message: ShownMessage; readonly
 
 /** The bytes come from the page, because the queue may no longer have the message. */
 function download({ kind, preview }: ShownMessage["body"], name: string): void {
-  const content = kind === "binary" ? (bytesOfHex(preview) as Uint8Array<ArrayBuffer>) : preview;
+  const content = kind === "binary" ? Uint8Array.fromHex(preview) : preview;
   const href = URL.createObjectURL(new Blob([content], { type: "application/octet-stream" }));
   Object.assign(document.createElement("a"), { href, download: name }).click();
   URL.revokeObjectURL(href);

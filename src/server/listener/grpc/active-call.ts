@@ -69,7 +69,6 @@ export class ActiveCall {
     const { signal } = this.#ended;
     // Without this, Node would warn of a memory leak, because every partition of a request may add a listener.
     setMaxListeners(0, signal);
-    // A step that added a field with a spread would give the context of each call a hidden class of its own.
     this.context = {
       caller: { principal: undefined, address: call.getPeer() },
       permissions: undefined,

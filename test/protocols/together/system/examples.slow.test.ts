@@ -111,7 +111,7 @@ describe("the examples", { concurrency: 3 }, () => {
         MQTT: cluster.mqttAddresses[0],
         ROCKETMQ: cluster.rocketmqAddresses[0],
       };
-      // kafkajs sets a negative timeout, about which newer versions of Node warn.
+      // kafkajs sets a negative timeout, about which Node warns.
       const NODE_OPTIONS = `${process.env["NODE_OPTIONS"] ?? ""} --disable-warning=TimeoutNegativeWarning`;
       const env = { ...process.env, ...listeners, NODE_OPTIONS, QUIRE_BROKERS: cluster.addresses.join(",") };
       for (const run of [0, 1]) {

@@ -95,7 +95,6 @@ function statusJson(queue: CountedQueue, { routing }: ApiRequest) {
   const { type, exclusive, policy, nodeId, ready, unacknowledged = 0, consumers } = queue;
   const known = (count: number): number | undefined => (ready === undefined ? undefined : count);
   const rules = routing.amqp.topology.queue(queue)?.rules;
-  // A literal that begins with a spread would cost a hidden class for each queue.
   return {
     type,
     ...queueJson(queue),

@@ -105,7 +105,6 @@ export async function queueDescriber(
   };
 }
 
-/** Lists the fields one by one, because a literal that begins with a spread costs a hidden class for each queue. */
 function describe(
   { view, queues }: AmqpRouting,
   { spec, kind, rules, topic }: AmqpQueue,

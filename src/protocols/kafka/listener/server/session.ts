@@ -53,8 +53,6 @@ export class Session implements RequestHandler {
   /** That of the latest request. */
   #quota: SessionQuota | undefined;
   #interrupt = new AbortController();
-  /** Each signal has a hidden class of its own, so reading `aborted` for each request would be slow. */
-  #isInterrupted = false;
   #namesSoftware = false;
 
   constructor(apis: ApiTable, client: ClientSession, stopped: AbortSignal) {
@@ -93,8 +91,7 @@ export class Session implements RequestHandler {
   }
 
   accept(bytes: Buffer): Accepted | Promise<Accepted> {
-    if (this.#isInterrupted) this.#interrupt = new AbortController();
-    this.#isInterrupted = false;
+    if (this.#interrupt.signal.aborted) this.#interrupt = new AbortController();
     const sasl = this.#sasl;
     if (sasl.expectsBareToken) return { run: () => sasl.bareToken(bytes) };
     const apis = this.#apis;
@@ -116,7 +113,6 @@ export class Session implements RequestHandler {
     if (this.#client.login.isStranger) return;
     // Two idle consumers that share a connection would interrupt each other without a pause.
     if (asksForRecords(request)) return;
-    this.#isInterrupted = true;
     this.#interrupt.abort();
   }
 

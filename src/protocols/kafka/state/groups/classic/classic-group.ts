@@ -74,12 +74,8 @@ export class ClassicGroup {
       generation: this.generation,
       leader: this.#leader,
     } = saved);
-    // Spreads would cost a hidden class for each member, and a new coordinator loads all of its groups in one turn.
-    for (const member of saved.members) {
-      const { memberId, instanceId, clientId, clientHost, sessionTimeoutMs, rebalanceTimeoutMs, protocols } = member;
-      const profile = { memberId, instanceId, clientId, clientHost, sessionTimeoutMs, rebalanceTimeoutMs, protocols };
-      this.roster.put({ profile, assignment: member.assignment, expiresMs: nowMs + sessionTimeoutMs, ...IDLE });
-    }
+    for (const { assignment, ...profile } of saved.members)
+      this.roster.put({ profile, assignment, expiresMs: nowMs + profile.sessionTimeoutMs, ...IDLE });
     if (saved.members.length > 0) this.state = "Stable";
   }
 
