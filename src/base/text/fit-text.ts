@@ -1,13 +1,10 @@
-/** Text from users, such as the description of a client, in the columns of a terminal. */
+/**
+ * Text from users, such as the description of a client, in the columns of a terminal. Only commands may import this
+ * file: string-width is an ES module, which Jest cannot load for `quiremq/testing`.
+ */
 import stringWidth from "string-width";
 
-/** Control characters, characters that change the direction of text, and line separators. */
-const NOT_PRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/gu;
-const REPLACEMENT = "\u{FFFD}";
 const graphemes = new Intl.Segmenter("en");
-
-/** Replaces characters that a terminal would not print, but obey. */
-export const printable = (text: string): string => text.replace(NOT_PRINTABLE, REPLACEMENT);
 
 /**
  * Returns the number of columns that a text without control characters takes. Chinese characters, for example, take

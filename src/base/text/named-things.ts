@@ -1,5 +1,5 @@
-import { printable } from "./fit-text.ts";
 import { formatCount, plural } from "./format.ts";
+import { printable } from "./printable.ts";
 
 const NAMED_MAX = 5;
 

@@ -1,6 +1,6 @@
 import { isStoredName } from "../../base/access/access-names.ts";
 import { QuireError } from "../../base/errors.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import { shellWord } from "../../base/text/shell-word.ts";
 import type { AccessRule, Quire } from "../../client/index.ts";
 import { protocolRuleChecks } from "../../installed/commands.ts";

@@ -1,8 +1,8 @@
 /** The plan of a restore, for programs and for people. */
 
 import { sumOf } from "../../base/algorithms/sum-of.ts";
-import { printable } from "../../base/text/fit-text.ts";
 import { formatBytes } from "../../base/text/format.ts";
+import { printable } from "../../base/text/printable.ts";
 import { kafkaGroupsOf } from "../../tools/backup/kafka-offsets.ts";
 import { consumerGroupsOf, type RestorePlan } from "../../tools/backup/restore-plan.ts";
 import type { RestorePoint } from "../../tools/backup/restore-point.ts";

@@ -1,5 +1,5 @@
 import { sumOf } from "../../base/algorithms/sum-of.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import { type PartField, type PartReport, partsOf } from "../../tools/backup/backup-part.ts";
 import { chunksOf, filesIn, type Manifest } from "../../tools/backup/manifest.ts";
 import type { StateKind } from "../../tools/state-kinds/state-kind.ts";

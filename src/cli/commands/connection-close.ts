@@ -1,5 +1,5 @@
 import { connectionNotFound, parseConnectionId } from "../../base/connections/connection-id.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { ConnectionDescription } from "../../client/index.ts";
 import { CLOSE_EFFECT } from "../../console/web/model/connections.ts";
 import { command } from "../command-line/command.ts";

@@ -1,7 +1,8 @@
 import { QuireError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
-import { fitText, printable } from "../../base/text/fit-text.ts";
+import { fitText } from "../../base/text/fit-text.ts";
 import { formatByteRate, formatCount, formatDuration, formatRate, UNKNOWN } from "../../base/text/format.ts";
+import { printable } from "../../base/text/printable.ts";
 import type {
   ConnectionDescription,
   ConnectionOrder,

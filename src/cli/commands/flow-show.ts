@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { FlowDescription } from "../../client/index.ts";
 import { formatPlace } from "../../console/web/model/queues.ts";
 import { command } from "../command-line/command.ts";

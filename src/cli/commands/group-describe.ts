@@ -1,8 +1,8 @@
 import { QuireError } from "../../base/errors.ts";
 import { describeFilter } from "../../base/filters/filter.ts";
 import { systemClock } from "../../base/system-ports.ts";
-import { printable } from "../../base/text/fit-text.ts";
 import { lagBound } from "../../base/text/format.ts";
+import { printable } from "../../base/text/printable.ts";
 import { describeWait } from "../../base/topics/partition-wait.ts";
 import type { GroupDescription, GroupPartitionDescription, Quire } from "../../client/index.ts";
 import { formatAbout, formatClock, formatDuration } from "../../console/web/model/format.ts";

@@ -1,7 +1,7 @@
 import { splitAddresses } from "../../base/broker-address.ts";
 import { QuireError } from "../../base/errors.ts";
 import { systemClock } from "../../base/system-ports.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { Quire } from "../../client/index.ts";
 import { Findings } from "../../tools/mirror/findings.ts";
 import { Mirror } from "../../tools/mirror/mirror.ts";

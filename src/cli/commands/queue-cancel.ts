@@ -1,4 +1,4 @@
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import { formatPlace } from "../../console/web/model/queues.ts";
 import { command } from "../command-line/command.ts";
 import { ExitCode } from "../command-line/exit-codes.ts";

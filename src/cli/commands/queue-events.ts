@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { JobEvent } from "../../client/index.ts";
 import { formatInstant, formatShare } from "../../console/web/model/format.ts";
 import { formatFromNow, formatPlace } from "../../console/web/model/queues.ts";

@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.ts";
 import { systemClock } from "../../base/system-ports.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import { DELAY_MS_MAX } from "../../base/waiting.ts";
 import type { JobDetails } from "../../client/index.ts";
 import { formatShare } from "../../console/web/model/format.ts";

@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.ts";
 import { queueLimits } from "../../base/limits.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { JobPlace, QueueSummary } from "../../client/index.ts";
 import { formatPlace } from "../../console/web/model/queues.ts";
 import { command } from "../command-line/command.ts";

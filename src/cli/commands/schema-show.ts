@@ -1,4 +1,4 @@
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import { command } from "../command-line/command.ts";
 import { connectionOptions, withQuire } from "../options/connection.ts";
 import { jsonOption } from "../options/shared-options.ts";

@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.ts";
-import { printable } from "../../base/text/fit-text.ts";
 import { formatDuration } from "../../base/text/format.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { OpenTransaction, TransactionList } from "../../client/index.ts";
 import { command } from "../command-line/command.ts";
 import { ExitCode } from "../command-line/exit-codes.ts";

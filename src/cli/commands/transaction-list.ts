@@ -1,5 +1,6 @@
-import { fitText, printable } from "../../base/text/fit-text.ts";
+import { fitText } from "../../base/text/fit-text.ts";
 import { formatCount, formatDuration } from "../../base/text/format.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { OpenTransaction, TransactionList } from "../../client/index.ts";
 import { formatPartitions, noneOpenText, omittedText, unreportedText } from "../../console/web/model/transactions.ts";
 import { command } from "../command-line/command.ts";

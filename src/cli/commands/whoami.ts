@@ -1,4 +1,4 @@
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import { formatRoles, rulesTable } from "../access/access-output.ts";
 import { command } from "../command-line/command.ts";
 import { connectionOf, connectionOptions, withConnection } from "../options/connection.ts";

@@ -2,8 +2,8 @@
 
 import { splitAddresses } from "../../base/broker-address.ts";
 import { toQuireError } from "../../base/errors.ts";
-import { printable } from "../../base/text/fit-text.ts";
 import { plural } from "../../base/text/format.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { ClusterDescription, ClusterStatus, Problem, Quire } from "../../client/index.ts";
 import type { Config } from "../../server/config/settings.ts";
 import { IF_DOUBT_HALTS } from "../../tools/doctor/check-quorums.ts";

@@ -1,5 +1,6 @@
 import { styleText } from "node:util";
-import { fitText, printable, widthOf } from "../../base/text/fit-text.ts";
+import { fitText, widthOf } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 
 export type Style = "bold" | "dim" | "inverse" | "green" | "red" | "yellow";
 

@@ -1,7 +1,6 @@
 /** The state of a mirror, for programs and for people. */
 
 import type { ScopedName } from "../../base/queues/served-queue.ts";
-import { printable } from "../../base/text/fit-text.ts";
 import {
   formatByteRate,
   formatBytes,
@@ -10,6 +9,7 @@ import {
   formatRate,
   plural,
 } from "../../base/text/format.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { Mirror } from "../../tools/mirror/mirror.ts";
 import { table } from "../output/print.ts";
 import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.ts";

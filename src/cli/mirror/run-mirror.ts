@@ -1,7 +1,7 @@
 /** Runs a mirror until it has caught up or is stopped, and prints its state. */
 
 import { QuireError } from "../../base/errors.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import { pause } from "../../base/waiting.ts";
 import type { Mirror } from "../../tools/mirror/mirror.ts";
 import { endedOrAborted } from "../live/ended-or-aborted.ts";

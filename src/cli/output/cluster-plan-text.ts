@@ -1,5 +1,5 @@
 import { shortened } from "../../base/shown.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import { inlineYaml } from "../../tools/cluster-file/format/inline-yaml.ts";
 import type { Plan } from "../../tools/cluster-file/plan-changes.ts";
 

@@ -1,6 +1,6 @@
 /** The result of an import, for people. */
 import { IMPORT_OUTCOMES, type ImportEntry, type ImportOutcome } from "../../base/import-entry.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import { plural, table } from "./print.ts";
 
 /** The objects that are named for one reason. */

@@ -1,6 +1,7 @@
 /** The output of commands: tables for people, JSON for programs. */
-import Table, { type TableConstructorOptions } from "cli-table3";
-import { printable, widthOf } from "../../base/text/fit-text.ts";
+import { sumOf } from "../../base/algorithms/sum-of.ts";
+import { widthOf, wrapText } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 
 export { plural } from "../../base/text/format.ts";
 
@@ -8,15 +9,14 @@ export { plural } from "../../base/text/format.ts";
  * Formats aligned columns without lines between them, like `docker ps` and `kubectl get`. Replaces control characters.
  */
 export function table(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
-  // cli-table3 is not used, because its time grows with the square of the number of rows.
   const lines = [head, ...rows].map((row) =>
     row.map((cell) => printable(String(cell))).map((text) => ({ text, width: widthOf(text) })),
   );
   const widths = head.map((_, at) => lines.reduce((most, cells) => Math.max(most, cells[at]?.width ?? 0), 1));
-  const padded = lines.map((cells) =>
+  const aligned = lines.map((cells) =>
     cells.map(({ text, width }, at) => text + " ".repeat((widths[at] ?? width) - width)),
   );
-  return padded.map((cells) => cells.join(GAP).trimEnd()).join("\n");
+  return aligned.map((cells) => cells.join(GAP).trimEnd()).join("\n");
 }
 
 /**
@@ -26,46 +26,26 @@ export function table(head: readonly string[], rows: readonly (readonly (string 
 export function prose(rows: readonly (readonly string[])[], terminalWidth = process.stdout.columns): string {
   const widths = (rows[0] ?? [])
     .slice(0, -1)
-    .map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)) + GAP.length);
-  const left = (terminalWidth ?? Number.POSITIVE_INFINITY) - widths.reduce((sum, width) => sum + width, 0);
+    .map((_, at) => Math.max(...rows.map((row) => widthOf(row[at] ?? ""))) + GAP.length);
+  const indent = " ".repeat(sumOf(widths, (width) => width));
+  const left = (terminalWidth ?? 0) - indent.length;
   // If too little width is left for the last column, the terminal wraps the lines.
-  const isWrapped = left >= LAST_COLUMN_MIN && left < Number.POSITIVE_INFINITY;
-  return rendered(
-    isWrapped ? { wordWrap: true, colWidths: [...widths.map((width) => width - GAP.length), left] } : {},
-    rows,
-  );
+  const wrapped = (line: string): string[] => (left >= LAST_COLUMN_MIN ? wrapText(line, left) : [line]);
+  const lines = rows.flatMap((row) => {
+    const start = widths.map((width, at) => padded(row[at] ?? "", width)).join("");
+    const texts = (row[widths.length] ?? "").split("\n").flatMap(wrapped);
+    return texts.map((text, at) => (at === 0 ? start : indent) + text);
+  });
+  return lines.map((line) => line.trimEnd()).join("\n");
 }
+
+const padded = (text: string, width: number): string => text + " ".repeat(width - widthOf(text));
 
 /** Wraps a text between words to the width of the terminal. */
 export const paragraph = (text: string): string => prose([[text]]);
 
 const GAP = "  ";
 const LAST_COLUMN_MIN = 20;
-
-function rendered(options: TableConstructorOptions, rows: readonly (readonly (string | number)[])[]): string {
-  const none = {
-    top: "",
-    "top-mid": "",
-    "top-left": "",
-    "top-right": "",
-    bottom: "",
-    "bottom-mid": "",
-    "bottom-left": "",
-    "bottom-right": "",
-  };
-  const lines = { left: "", "left-mid": "", mid: "", "mid-mid": "", right: "", "right-mid": "", middle: GAP };
-  const made = new Table({
-    ...options,
-    chars: { ...none, ...lines },
-    style: { "padding-left": 0, "padding-right": 0, head: [], border: [] },
-  });
-  for (const row of rows) made.push(row.map(String));
-  return made
-    .toString()
-    .split("\n")
-    .map((line) => line.trimEnd())
-    .join("\n");
-}
 
 /** Formats names and values, one pair in each line. */
 export function properties(rows: readonly (readonly [name: string, value: string])[]): string {

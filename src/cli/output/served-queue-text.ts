@@ -1,6 +1,6 @@
 /** Names the AMQP queue of a topic or a queue group. The output of clusters without AMQP has no such column or row. */
 import type { ScopedName } from "../../base/queues/served-queue.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import { type Displayed, partitionTitle } from "../../base/topics/display-name.ts";
 import { isForPerson } from "./print.ts";
 

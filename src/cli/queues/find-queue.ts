@@ -3,7 +3,7 @@
 import { QuireError } from "../../base/errors.ts";
 import { ifGiven } from "../../base/if-given.ts";
 import { checkQueueGroupName } from "../../base/names.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import { optionWords, shellWord } from "../../base/text/shell-word.ts";
 import { type Displayed, scopedTitle, titleOf } from "../../base/topics/display-name.ts";
 import { queueWords as wordsOfFound } from "../../base/topics/name-words.ts";

@@ -1,6 +1,7 @@
 /** The beginnings of keys, values and errors in the cells of a table. */
 import { isUtf8 } from "node:buffer";
-import { fitText, printable } from "../../base/text/fit-text.ts";
+import { fitText } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import { wholeCharacters } from "../../base/text/whole-characters.ts";
 
 /** Returns a text as one line of at most `width` columns. */

@@ -1,4 +1,4 @@
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { CompatibilityReport } from "../../client/index.ts";
 import { ExitCode } from "../command-line/exit-codes.ts";
 import { print, printJson, prose } from "../output/print.ts";

@@ -2,7 +2,7 @@
 
 import { describeDisk } from "../../base/cluster/disk-health.ts";
 import { capitalized } from "../../base/text/capitalized.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { BrokerDescription, ClusterStatus, Problem } from "../../client/index.ts";
 import { isComplete } from "./incomplete-replicas.ts";
 

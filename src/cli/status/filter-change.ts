@@ -4,7 +4,7 @@
  */
 
 import { describeFilter, type Filter, isSameFilter } from "../../base/filters/filter.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { Quire } from "../../client/index.ts";
 
 /**

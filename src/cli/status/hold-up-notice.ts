@@ -1,6 +1,6 @@
 import type { Timer } from "../../base/ports.ts";
 import { systemClock } from "../../base/system-ports.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { Quire } from "../../client/index.ts";
 import { findHoldUp, type ReadPartitions } from "../../console/find-hold-up.ts";
 import { printMessage } from "../output/print.ts";

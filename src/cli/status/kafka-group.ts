@@ -1,6 +1,6 @@
 /** A Quire group and a Kafka group can have the same name. `--kafka` selects the latter. */
 
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { GroupSummary, Quire } from "../../client/index.ts";
 import { printMessage } from "../output/print.ts";
 

@@ -1,4 +1,5 @@
-import { fitText, printable, widthOf } from "../../base/text/fit-text.ts";
+import { fitText, widthOf } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import { type Line, type Span, textOf } from "../live/styled-line.ts";
 
 export interface Column<Row> {

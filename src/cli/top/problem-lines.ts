@@ -1,4 +1,5 @@
-import { printable, wrapText } from "../../base/text/fit-text.ts";
+import { wrapText } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { ClusterStatistics } from "../../client/index.ts";
 import { formatTime } from "../../console/web/model/format.ts";
 import { EXAMPLES_MAX, type ProblemEntry, problemEntries } from "../../console/web/model/problem-entries.ts";

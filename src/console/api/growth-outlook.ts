@@ -3,8 +3,8 @@
 import { hostOf } from "../../base/address.ts";
 import { toRefusal } from "../../base/errors.ts";
 import { describeQueue } from "../../base/queues/served-queue.ts";
-import { printable } from "../../base/text/fit-text.ts";
 import { formatCount, plural } from "../../base/text/format.ts";
+import { printable } from "../../base/text/printable.ts";
 import type {
   ConnectionDescription,
   GroupDescription,

@@ -1,5 +1,5 @@
 /** Reads the answers of an S3 service, and tells them from its refusals. */
-import { fitText, printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { HttpAnswer } from "./send-http.ts";
 import type { ByteRange, StoredFile } from "./store.ts";
 
@@ -12,7 +12,7 @@ const TRANSIENT_CODE =
   /^(RequestTimeout|SlowDown|Throttl|RequestThrottled|TooManyRequests|(Request|Bandwidth|)LimitExceeded|PriorRequestNotComplete|BadDigest|IncompleteBody|OperationAborted)/;
 const ERROR_DOCUMENT = /^\s*(<\?xml[^>]*>\s*)?<Error[\s>]/;
 const ERROR_BYTES_MAX = 16_384;
-const MESSAGE_COLUMNS_MAX = 300;
+const MESSAGE_LENGTH_MAX = 300;
 const ENTITIES: Readonly<Record<string, string>> = {
   lt: "<",
   gt: ">",
@@ -118,4 +118,7 @@ function elementOf(xml: string, name: string): string {
   );
 }
 
-const shown = (text: string): string => fitText(printable(text.replace(/\s+/g, " ").trim()), MESSAGE_COLUMNS_MAX);
+function shown(text: string): string {
+  const line = text.replace(/\s+/g, " ").trim();
+  return printable(line.length <= MESSAGE_LENGTH_MAX ? line : `${line.slice(0, MESSAGE_LENGTH_MAX - 1)}…`);
+}

@@ -6,7 +6,7 @@
  * may be stale, which repeats records but skips none.
  */
 import { QuireError } from "../../base/errors.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { BackupCalls, KafkaPosition } from "../../client/backup/backup-calls.ts";
 import type { TopicDescription } from "../../client/index.ts";
 import { forEachLimited } from "./for-each-limited.ts";

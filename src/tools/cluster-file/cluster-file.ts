@@ -2,7 +2,7 @@
 
 import { QuireError, type Reason } from "../../base/errors.ts";
 import { MIB } from "../../base/limits.ts";
-import { printable } from "../../base/text/fit-text.ts";
+import { printable } from "../../base/text/printable.ts";
 import { unicodeText } from "../../server/config/read-file.ts";
 import { readSmallFile, YamlLimitError } from "../../server/config/yaml-file.ts";
 import type { StateKind } from "../state-kinds/state-kind.ts";

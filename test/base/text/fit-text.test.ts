@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fitText, printable, widthOf } from "../../../src/base/text/fit-text.ts";
+import { fitText, widthOf } from "../../../src/base/text/fit-text.ts";
+import { printable } from "../../../src/base/text/printable.ts";
 import { table } from "../../../src/cli/output/print.ts";
 
 test("a text is cut between characters, and wide characters take two columns", () => {

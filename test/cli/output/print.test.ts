@@ -27,6 +27,15 @@ test("the last column of prose is wrapped to the width of a terminal, and not wr
   assert.equal(prose(rows, undefined), "Never lost  by crashes, restarts, or power loss\nLost        never");
 });
 
+test("prose keeps line breaks and long words, and aligns wide characters", () => {
+  const path = "/a/path/that/is/longer/than/its/column";
+  const rows = [
+    ["订单", `see ${path} now`],
+    ["a", "one\ntwo"],
+  ];
+  assert.equal(prose(rows, 30), `订单  see\n      ${path}\n      now\na     one\n      two`);
+});
+
 test("a table of 10,000 rows takes little processor time", () => {
   const rows = Array.from({ length: 10_000 }, (_, at) => ["注文", at]);
   const before = process.cpuUsage();

@@ -1,5 +1,5 @@
-import { printable } from "../../../base/text/fit-text.ts";
 import { plural } from "../../../base/text/format.ts";
+import { printable } from "../../../base/text/printable.ts";
 import type { Quire } from "../../../client/index.ts";
 import { DEFAULT_MQTT_TOPIC } from "../model/mapping.ts";
 

@@ -1,6 +1,7 @@
 import { QuireError } from "../../../base/errors.ts";
-import { fitText, printable } from "../../../base/text/fit-text.ts";
+import { fitText } from "../../../base/text/fit-text.ts";
 import { formatBytes, formatCount, formatDuration } from "../../../base/text/format.ts";
+import { printable } from "../../../base/text/printable.ts";
 import { formatTime } from "../../../cli/access/access-output.ts";
 import { command } from "../../../cli/command-line/command.ts";
 import { showReport, watchOption } from "../../../cli/live/show-report.ts";

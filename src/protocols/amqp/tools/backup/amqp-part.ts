@@ -1,7 +1,7 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.ts";
-import { printable } from "../../../../base/text/fit-text.ts";
 import { plural } from "../../../../base/text/format.ts";
 import { namedThings } from "../../../../base/text/named-things.ts";
+import { printable } from "../../../../base/text/printable.ts";
 import { displayName } from "../../../../base/topics/display-name.ts";
 import { queueWords } from "../../../../base/topics/name-words.ts";
 import type { BackupPart, PartReport, RestoreTarget } from "../../../../tools/backup/backup-part.ts";

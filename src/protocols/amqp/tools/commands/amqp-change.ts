@@ -1,7 +1,7 @@
 /** The commands that create and delete the AMQP objects. */
 import type { InferredOptionTypes } from "yargs";
 import { QuireError } from "../../../../base/errors.ts";
-import { printable } from "../../../../base/text/fit-text.ts";
+import { printable } from "../../../../base/text/printable.ts";
 import { command } from "../../../../cli/command-line/command.ts";
 import { type ConnectionArgs, connectionOptions, withQuire } from "../../../../cli/options/connection.ts";
 import { jsonOption, yesOption } from "../../../../cli/options/shared-options.ts";

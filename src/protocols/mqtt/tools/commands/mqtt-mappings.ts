@@ -1,6 +1,6 @@
 /** The commands that show and change the mappings of MQTT topics. */
 
-import { printable } from "../../../../base/text/fit-text.ts";
+import { printable } from "../../../../base/text/printable.ts";
 import { command } from "../../../../cli/command-line/command.ts";
 import { type ConnectionArgs, connectionOptions, withQuire } from "../../../../cli/options/connection.ts";
 import { jsonOption } from "../../../../cli/options/shared-options.ts";

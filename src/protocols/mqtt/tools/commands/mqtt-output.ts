@@ -1,7 +1,7 @@
 /** What the commands for MQTT sessions and retained messages share. Devices choose most of the texts. */
 import { isUtf8 } from "node:buffer";
 import { limits } from "../../../../base/limits.ts";
-import { printable } from "../../../../base/text/fit-text.ts";
+import { printable } from "../../../../base/text/printable.ts";
 import { wholeCharacters } from "../../../../base/text/whole-characters.ts";
 import { properties } from "../../../../cli/output/print.ts";
 import type { MqttMessage } from "../../../../client/index.ts";

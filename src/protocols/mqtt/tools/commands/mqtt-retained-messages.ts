@@ -2,8 +2,9 @@
 import { QuireError } from "../../../../base/errors.ts";
 import { shown } from "../../../../base/shown.ts";
 import { systemClock } from "../../../../base/system-ports.ts";
-import { fitText, printable } from "../../../../base/text/fit-text.ts";
+import { fitText } from "../../../../base/text/fit-text.ts";
 import { formatBytes, formatDuration } from "../../../../base/text/format.ts";
+import { printable } from "../../../../base/text/printable.ts";
 import { command } from "../../../../cli/command-line/command.ts";
 import { ExitCode } from "../../../../cli/command-line/exit-codes.ts";
 import { connectionOptions, withQuire } from "../../../../cli/options/connection.ts";

@@ -1,8 +1,9 @@
 /** The commands for MQTT sessions and shared groups. */
 import { QuireError } from "../../../../base/errors.ts";
 import { systemClock } from "../../../../base/system-ports.ts";
-import { fitText, printable } from "../../../../base/text/fit-text.ts";
+import { fitText } from "../../../../base/text/fit-text.ts";
 import { formatBytes, formatCount, formatDuration, UNKNOWN } from "../../../../base/text/format.ts";
+import { printable } from "../../../../base/text/printable.ts";
 import { command } from "../../../../cli/command-line/command.ts";
 import { showReport, watchOption } from "../../../../cli/live/show-report.ts";
 import { connectionOptions, withQuire } from "../../../../cli/options/connection.ts";
