@@ -1,6 +1,6 @@
 /** Finds or makes the builds that run in a comparison. */
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempDisposableSync, readFileSync, renameSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -61,16 +61,13 @@ export function cachedFolder(name: string, script: string, args: readonly string
   if (existsSync(folder)) return folder;
   printMessage(`Preparing ${folder} (once) …`);
   mkdirSync(CACHE, { recursive: true });
-  const unfinished = mkdtempSync(join(CACHE, "unfinished-"));
-  try {
-    const { status } = spawnSync("sh", ["-c", script, "sh", ...args], {
-      cwd: unfinished,
-      stdio: ["ignore", process.stderr.fd, "inherit"],
-    });
-    if (status !== 0) throw new Error(`could not prepare ${folder}`);
-    renameSync(unfinished, folder);
-    return folder;
-  } finally {
-    rmSync(unfinished, { recursive: true, force: true });
-  }
+  using temporary = mkdtempDisposableSync(join(CACHE, "unfinished-"));
+  const unfinished = temporary.path;
+  const { status } = spawnSync("sh", ["-c", script, "sh", ...args], {
+    cwd: unfinished,
+    stdio: ["ignore", process.stderr.fd, "inherit"],
+  });
+  if (status !== 0) throw new Error(`could not prepare ${folder}`);
+  renameSync(unfinished, folder);
+  return folder;
 }

@@ -17,12 +17,8 @@ const mayWrite = (principal: string, name: string) =>
 
 async function sendAs({ quire, local }: Cluster, user: string, topic: string) {
   const { secret } = await quire.security.createToken({ user });
-  const client = await connect({ brokers: local.addresses, token: secret, allowPlaintext: true });
-  try {
-    await client.topic(topic).send(user);
-  } finally {
-    await client.close();
-  }
+  await using client = await connect({ brokers: local.addresses, token: secret, allowPlaintext: true });
+  await client.topic(topic).send(user);
 }
 
 function forSamples(count: number, act: (number: number) => Promise<unknown>): Promise<void> {

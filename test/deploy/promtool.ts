@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
@@ -21,12 +21,9 @@ export function complaintsOf(command: readonly string[], file: string): string {
 
 /** Like `complaintsOf`, for a file with this content. */
 export function complaintsAbout(command: readonly string[], content: string): string {
-  const folder = mkdtempSync(join(tmpdir(), "quire-promtool-"));
-  try {
-    const file = join(folder, "file.yml");
-    writeFileSync(file, content);
-    return complaintsOf(command, file);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), "quire-promtool-"));
+  const folder = temporary.path;
+  const file = join(folder, "file.yml");
+  writeFileSync(file, content);
+  return complaintsOf(command, file);
 }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
@@ -16,16 +16,13 @@ const TABLE = `| Folder | Content | May import |
 const SOURCES = { "README.md": TABLE, "base/a.ts": "", "core/types.ts": "", "disk/a.ts": "", "app/page/a.ts": "" };
 
 function problemsWith(files: Readonly<Record<string, string>>): string[] {
-  const folder = mkdtempSync(join(tmpdir(), "quire-imports-"));
-  try {
-    for (const [path, text] of Object.entries({ ...SOURCES, ...files })) {
-      mkdirSync(dirname(join(folder, path)), { recursive: true });
-      writeFileSync(join(folder, path), text);
-    }
-    return checkImports(folder);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
+  using temporary = mkdtempDisposableSync(join(tmpdir(), "quire-imports-"));
+  const folder = temporary.path;
+  for (const [path, text] of Object.entries({ ...SOURCES, ...files })) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text);
   }
+  return checkImports(folder);
 }
 
 function assertImports(

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -8,15 +8,12 @@ import { checkLists } from "../../scripts/lint/check-lists.ts";
 const IMPORTS = `import { amqpPart } from "../protocols/amqp/part.ts";\nimport { mqttPart, sessions } from "../protocols/mqtt/part.ts";\n`;
 
 function problemsOf(code: string): string[] {
-  const folder = mkdtempSync(join(tmpdir(), "quire-lists-"));
-  try {
-    writeFileSync(join(folder, "list.ts"), IMPORTS + code);
-    return checkLists(folder).map(
-      (problem) => /list.ts (.*) without the lines that contain "(\w+)"/.exec(problem)?.slice(1).join(": ") ?? problem,
-    );
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), "quire-lists-"));
+  const folder = temporary.path;
+  writeFileSync(join(folder, "list.ts"), IMPORTS + code);
+  return checkLists(folder).map(
+    (problem) => /list.ts (.*) without the lines that contain "(\w+)"/.exec(problem)?.slice(1).join(": ") ?? problem,
+  );
 }
 
 test("a list with one line for each entry passes", () => {

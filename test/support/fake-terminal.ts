@@ -35,7 +35,7 @@ export class FakeTerminal implements Terminal {
     this.#onChange = run;
   }
 
-  close(): void {}
+  [Symbol.dispose](): void {}
 
   press(...keys: readonly string[]): void {
     for (const key of keys) this.#onKey(key);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempDisposableSync, readdirSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -68,22 +68,19 @@ test("a phase lasts until a record is acknowledged and consumed, even if the fir
 });
 
 test("produce with one record at a time: counts an answer for each record, and writes the requested profiles", async () => {
-  const profiles = mkdtempSync(join(tmpdir(), "quire-profiles-"));
-  try {
-    const { phases, totals } = await result(
-      `produce --cluster 1 --producers 2 --under-way 1 --record-bytes 1KiB --duration 1s --warm-up 500ms --profile ${profiles}`,
-    );
-    const { acknowledgementMs, consumed, acknowledged } = only(phases);
-    assert.ok(acknowledgementMs !== null && acknowledged !== null && consumed === null);
-    assert.ok(totals.acknowledged >= acknowledgementMs.samples);
-    assert.deepEqual(readdirSync(profiles).sort(), ["broker-1-measured.cpuprofile", "producer-1-measured.cpuprofile"]);
-    const profile = JSON.parse(readFileSync(join(profiles, "broker-1-measured.cpuprofile"), "utf8")) as {
-      nodes: unknown[];
-    };
-    assert.ok(profile.nodes.length > 10);
-  } finally {
-    rmSync(profiles, { recursive: true, force: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), "quire-profiles-"));
+  const profiles = temporary.path;
+  const { phases, totals } = await result(
+    `produce --cluster 1 --producers 2 --under-way 1 --record-bytes 1KiB --duration 1s --warm-up 500ms --profile ${profiles}`,
+  );
+  const { acknowledgementMs, consumed, acknowledged } = only(phases);
+  assert.ok(acknowledgementMs !== null && acknowledged !== null && consumed === null);
+  assert.ok(totals.acknowledged >= acknowledgementMs.samples);
+  assert.deepEqual(readdirSync(profiles).sort(), ["broker-1-measured.cpuprofile", "producer-1-measured.cpuprofile"]);
+  const profile = JSON.parse(readFileSync(join(profiles, "broker-1-measured.cpuprofile"), "utf8")) as {
+    nodes: unknown[];
+  };
+  assert.ok(profile.nodes.length > 10);
 });
 
 test("partitions: measures the cost of idle partitions, and of a load on all of them", async () => {
@@ -118,20 +115,17 @@ test("impossible options are refused before a broker starts, and an interrupted 
   const wrong = await bench("failover --brokers 127.0.0.1:1");
   assert.deepEqual([wrong.code, wrong.stdout], [2, ""]);
   assert.match(wrong.stderr, /starts its own/);
-  const folder = mkdtempSync(join(tmpdir(), "quire-bench-test-"));
-  try {
-    const running = bench(`produce --cluster 1 --data ${folder} --duration 10min`);
-    await until(
-      () => readdirSync(folder).some((name) => existsSync(join(folder, name, "broker-1.log"))),
-      "the broker has files to remove",
-    );
-    commands.signal("SIGINT");
-    const interrupted = await running;
-    assert.deepEqual([interrupted.code, interrupted.stderr], [130, "quire: interrupted\n"]);
-    assert.deepEqual(readdirSync(folder), []);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), "quire-bench-test-"));
+  const folder = temporary.path;
+  const running = bench(`produce --cluster 1 --data ${folder} --duration 10min`);
+  await until(
+    () => readdirSync(folder).some((name) => existsSync(join(folder, name, "broker-1.log"))),
+    "the broker has files to remove",
+  );
+  commands.signal("SIGINT");
+  const interrupted = await running;
+  assert.deepEqual([interrupted.code, interrupted.stderr], [130, "quire: interrupted\n"]);
+  assert.deepEqual(readdirSync(folder), []);
 });
 
 test("end-to-end without acknowledgements: records in flight at the end of the producers do not count as missing", async () => {

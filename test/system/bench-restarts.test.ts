@@ -1,7 +1,7 @@
 /** The benchmarks in which brokers end and start again. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempDisposableSync, readdirSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { after, test } from "node:test";
@@ -65,25 +65,22 @@ test("catch-up: measures until a follower that was down has all records", async 
 });
 
 test("a benchmark removes the files of a killed one, and reports a broker that ends during the run", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "quire-bench-test-"));
-  try {
-    const { pid = 0 } = spawnSync(process.execPath, ["-e", ""]);
-    const kept = join(folder, `quire-bench-elsewhere-${pid}-a`);
-    for (const left of [
-      kept,
-      join(folder, `quire-bench-${hostname()}-${pid}-a`),
-      join(folder, `quire-bench-${hostname()}-${process.pid}-a`),
-    ])
-      mkdirSync(left);
-    const environment = { NODE_OPTIONS: `--import=${new URL("kill-in-phase-program.ts", import.meta.url)}` };
-    const { code, stderr } = await runQuire(
-      `bench produce --cluster 3 --data ${folder} --duration 200ms --warm-up 0ms --rate 20`.split(" "),
-      { environment },
-    );
-    assert.equal(code, 1, stderr);
-    assert.match(stderr, /Broker 3 ended with SIGKILL during the benchmark/);
-    assert.deepEqual(readdirSync(folder).sort(), [basename(kept), `quire-bench-${hostname()}-${process.pid}-a`].sort());
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), "quire-bench-test-"));
+  const folder = temporary.path;
+  const { pid = 0 } = spawnSync(process.execPath, ["-e", ""]);
+  const kept = join(folder, `quire-bench-elsewhere-${pid}-a`);
+  for (const left of [
+    kept,
+    join(folder, `quire-bench-${hostname()}-${pid}-a`),
+    join(folder, `quire-bench-${hostname()}-${process.pid}-a`),
+  ])
+    mkdirSync(left);
+  const environment = { NODE_OPTIONS: `--import=${new URL("kill-in-phase-program.ts", import.meta.url)}` };
+  const { code, stderr } = await runQuire(
+    `bench produce --cluster 3 --data ${folder} --duration 200ms --warm-up 0ms --rate 20`.split(" "),
+    { environment },
+  );
+  assert.equal(code, 1, stderr);
+  assert.match(stderr, /Broker 3 ended with SIGKILL during the benchmark/);
+  assert.deepEqual(readdirSync(folder).sort(), [basename(kept), `quire-bench-${hostname()}-${process.pid}-a`].sort());
 });

@@ -3,7 +3,7 @@
  * takes all the CPU that there is.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdtempDisposableSync, readdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ReusedQuire } from "../support/reused-quire.ts";
@@ -49,21 +49,18 @@ export const bench = (args: string, folder = tmpdir()): Promise<QuireResult> =>
 
 /** Runs a benchmark with its own cluster. It must succeed and remove its files. */
 export async function result(args: string): Promise<Result> {
-  const folder = mkdtempSync(join(tmpdir(), "quire-bench-test-"));
-  try {
-    const { code, stdout, stderr } = await bench(`${args} --json`, folder);
-    assert.equal(code, 0, stderr);
-    assert.deepEqual(
-      readdirSync(folder).filter((name) => name.startsWith("quire-")),
-      [],
-    );
-    const found = JSON.parse(stdout) as Result;
-    assert.deepEqual([found.totals.failed, found.totals.missing], [0, 0]);
-    for (const phase of found.phases) isPlausible(phase);
-    return found;
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), "quire-bench-test-"));
+  const folder = temporary.path;
+  const { code, stdout, stderr } = await bench(`${args} --json`, folder);
+  assert.equal(code, 0, stderr);
+  assert.deepEqual(
+    readdirSync(folder).filter((name) => name.startsWith("quire-")),
+    [],
+  );
+  const found = JSON.parse(stdout) as Result;
+  assert.deepEqual([found.totals.failed, found.totals.missing], [0, 0]);
+  for (const phase of found.phases) isPlausible(phase);
+  return found;
 }
 
 function isPlausible({ seconds, acknowledgementMs, endToEndMs, processes }: Phase): void {

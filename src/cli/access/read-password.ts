@@ -28,22 +28,18 @@ export const readNewPassword = (user: string): Promise<string> =>
 async function askHidden(questions: readonly string[]): Promise<string[]> {
   // Readline turns off the echo of the terminal, and writes its own echo to this output.
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
-  const dialogue = createInterface({ input: process.stdin, output: nowhere, terminal: true, historySize: 0 });
+  using dialogue = createInterface({ input: process.stdin, output: nowhere, terminal: true, historySize: 0 });
   const lines = dialogue[Symbol.asyncIterator]();
   const answers: string[] = [];
-  try {
-    for (const question of questions) {
-      process.stderr.write(question);
-      const { done, value } = await lines.next();
-      process.stderr.write("\n");
-      // Ctrl-C and Ctrl-D close the interface.
-      if (done === true) throw new QuireError("CANCELLED", "interrupted");
-      answers.push(value);
-    }
-    return answers;
-  } finally {
-    dialogue.close();
+  for (const question of questions) {
+    process.stderr.write(question);
+    const { done, value } = await lines.next();
+    process.stderr.write("\n");
+    // Ctrl-C and Ctrl-D close the interface.
+    if (done === true) throw new QuireError("CANCELLED", "interrupted");
+    answers.push(value);
   }
+  return answers;
 }
 
 async function firstLine(): Promise<string> {

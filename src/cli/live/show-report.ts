@@ -60,23 +60,19 @@ async function watch<Data>(quire: Quire, { isJson, signal, ...report }: WatchJob
   if (signal.aborted) return;
   const timing = { clock: systemClock, intervalMs: WATCH_MS, signal };
   if (!isJson && process.stdout.isTTY === true) {
-    const terminal = openTerminal();
-    try {
-      return await runLive(
-        watchView({
-          title: report.title,
-          latest: new Latest(first, systemClock),
-          get: () => report.get(quire),
-          text: report.text,
-        }),
-        {
-          ...timing,
-          terminal,
-        },
-      );
-    } finally {
-      terminal.close();
-    }
+    using terminal = openTerminal();
+    return await runLive(
+      watchView({
+        title: report.title,
+        latest: new Latest(first, systemClock),
+        get: () => report.get(quire),
+        text: report.text,
+      }),
+      {
+        ...timing,
+        terminal,
+      },
+    );
   }
   const show = (data: Data): void => print(isJson ? jsonText(report.json(data)) : `${report.text(data)}\n`);
   show(first);

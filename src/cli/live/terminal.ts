@@ -12,7 +12,7 @@ export interface Terminal {
   /** Calls `run` when the size or what is on the screen has changed, so that all lines must be written again. */
   onChange(run: () => void): void;
   /** Shows again what was on the screen before. Does nothing if it is called again. */
-  close(): void;
+  [Symbol.dispose](): void;
 }
 
 /**
@@ -28,7 +28,7 @@ const DEFAULT_SIZE = { columns: 80, rows: 24 };
 const SUSPEND_MS = 100;
 
 /**
- * Opens the terminal of this process. It is also closed if the process ends without calling `close`. Ctrl-Z suspends
+ * Opens the terminal of this process. It is also closed if the process ends before it is disposed. Ctrl-Z suspends
  * the process.
  */
 export function openTerminal(): Terminal {
@@ -86,7 +86,7 @@ export function openTerminal(): Terminal {
       changed = run;
       stdout.on("resize", () => isOpen && run());
     },
-    close,
+    [Symbol.dispose]: close,
   };
 }
 

@@ -15,12 +15,8 @@ import { printMessage } from "../output/print.ts";
 export function devFile(path: string): (brokers: readonly string[], signal: AbortSignal) => Promise<void> {
   const file = readClusterFile(path, stateKinds);
   return async (brokers, signal) => {
-    const quire = await connect({ brokers, signal });
-    try {
-      await abortable(apply(quire, file), signal);
-    } finally {
-      await quire.close();
-    }
+    await using quire = await connect({ brokers, signal });
+    await abortable(apply(quire, file), signal);
   };
 }
 

@@ -111,7 +111,7 @@ export async function withConnection<T>(
   const ms = timeoutMs(timeout);
   // Loaded only here, because `--help` does not need gRPC.
   const { connect } = await import("../../client/index.ts");
-  const quire = await connect({
+  await using quire = await connect({
     ...clusterOptions(cluster),
     connectTimeoutMs: ms,
     adminTimeoutMs: ms,
@@ -127,7 +127,5 @@ export async function withConnection<T>(
     throw thrown instanceof QuireError && thrown.status === "UNAUTHENTICATED"
       ? withRemedy(thrown, cluster, profile)
       : thrown;
-  } finally {
-    await quire.close();
   }
 }

@@ -32,7 +32,7 @@ export async function isConfirmed({ question, word, yes }: Confirmation): Promis
  * Returns the answer of the user. It is empty if the user ends the input (Ctrl-D) or interrupts the command (Ctrl-C).
  */
 async function answerTo(question: string): Promise<string> {
-  const dialogue = createInterface({ input: process.stdin, output: process.stderr });
+  using dialogue = createInterface({ input: process.stdin, output: process.stderr });
   try {
     return await dialogue.question(question);
   } catch (thrown) {
@@ -40,7 +40,5 @@ async function answerTo(question: string): Promise<string> {
     // Ends the line of the question.
     printMessage("");
     return "";
-  } finally {
-    dialogue.close();
   }
 }

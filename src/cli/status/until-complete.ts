@@ -96,14 +96,10 @@ export async function untilClusterComplete(
 ): Promise<void> {
   const { connect } = await import("../../client/index.ts");
   const { timeoutMs, signal } = options;
-  const quire = await connect({
+  await using quire = await connect({
     brokers: addresses,
     connectTimeoutMs: timeoutMs,
     ...(signal !== undefined && { signal }),
   });
-  try {
-    await untilComplete(quire, options);
-  } finally {
-    await quire.close();
-  }
+  await untilComplete(quire, options);
 }

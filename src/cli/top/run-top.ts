@@ -41,17 +41,13 @@ export async function runTop(args: TopArgs): Promise<void> {
 
 async function showScreen(source: StatisticsSource, { state, rows, signal, intervalMs }: Job): Promise<void> {
   const first = await takeSample(source, state, { rowsMax: rows, signal });
-  const terminal = openTerminal();
-  try {
-    await runLive(topView(source, state, new Latest(first, systemClock)), {
-      terminal,
-      clock: systemClock,
-      intervalMs,
-      signal,
-    });
-  } finally {
-    terminal.close();
-  }
+  using terminal = openTerminal();
+  await runLive(topView(source, state, new Latest(first, systemClock)), {
+    terminal,
+    clock: systemClock,
+    intervalMs,
+    signal,
+  });
 }
 
 async function printSamples(source: StatisticsSource, job: Job): Promise<void> {

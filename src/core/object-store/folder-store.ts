@@ -89,17 +89,13 @@ export class FolderStore implements Store {
 }
 
 async function readRange(file: string, range: ByteRange | undefined, into: Buffer | undefined): Promise<Buffer> {
-  const handle = await fs.open(file, "r");
-  try {
-    const { from, to } = range ?? { from: 0, to: (await handle.stat()).size };
-    const content = into !== undefined && to - from <= into.length ? into.subarray(0, to - from) : ownBuffer(to - from);
-    for (let bytes = 0; ;) {
-      const { bytesRead } = await handle.read(content, bytes, content.length - bytes, from + bytes);
-      bytes += bytesRead;
-      if (bytesRead === 0 || bytes === content.length) return content.subarray(0, bytes);
-    }
-  } finally {
-    await handle.close();
+  await using handle = await fs.open(file, "r");
+  const { from, to } = range ?? { from: 0, to: (await handle.stat()).size };
+  const content = into !== undefined && to - from <= into.length ? into.subarray(0, to - from) : ownBuffer(to - from);
+  for (let bytes = 0; ;) {
+    const { bytesRead } = await handle.read(content, bytes, content.length - bytes, from + bytes);
+    bytes += bytesRead;
+    if (bytesRead === 0 || bytes === content.length) return content.subarray(0, bytes);
   }
 }
 
@@ -112,12 +108,8 @@ async function makeFolder(folder: string): Promise<void> {
 async function syncFolder(folder: string): Promise<void> {
   // Windows cannot sync a folder.
   if (process.platform === "win32") return;
-  const handle = await fs.open(folder, "r");
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await using handle = await fs.open(folder, "r");
+  await handle.sync();
 }
 
 const unlessMissing =

@@ -3,7 +3,7 @@
  * copies.
  */
 import { existsSync } from "node:fs";
-import { copyFile, mkdir, mkdtemp, readdir, rm, symlink } from "node:fs/promises";
+import { copyFile, mkdir, mkdtempDisposable, readdir, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { QuireError } from "../../base/errors.ts";
@@ -95,16 +95,12 @@ export async function isInUse(dataFolder: string): Promise<boolean> {
 
 /** Only this user can read the folder. The databases contain the hashes of passwords. */
 async function withTemporaryFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {
-  const folder = await mkdtemp(join(tmpdir(), "quire-doctor-")).catch(({ message }: Error) => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), "quire-doctor-")).catch(({ message }: Error) => {
     throw new QuireError(
       "INVALID_SETTING",
       `cannot create a temporary folder: ${message}; ` +
         "set TMPDIR to a folder that has room, and that this user may write",
     );
   });
-  try {
-    return await use(folder);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  return await use(folder.path);
 }

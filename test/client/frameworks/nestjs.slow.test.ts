@@ -351,18 +351,14 @@ test("a server starts with handlers and options that it has to ignore, and warns
 });
 
 test("an application on a test cluster gets a delayed event and answers a request after a broker has died", async () => {
-  const memory = await startTestCluster();
-  try {
-    const tested = await nest.start({ client: await memory.connect() });
-    const client = tested.get<QuireClientProxy>("QUIRE");
-    const placed = once(nest.probe, "placed");
-    await lastValueFrom(client.emit("order:Placed", new QuireRecord({ id: 2 }, { delayMs: 600_000 })));
-    memory.kill((await client.unwrap().topic("order.placed").partitions())[0]?.leader ?? 0);
-    await memory.clock.advance("10 minutes");
-    assert.deepEqual((await placed)[0][0], { id: 2 });
-    assert.equal(await firstValueFrom(client.send({ cmd: "answer" }, "yes")), "yes");
-    await tested.close();
-  } finally {
-    await memory.stop();
-  }
+  await using memory = await startTestCluster();
+  const tested = await nest.start({ client: await memory.connect() });
+  const client = tested.get<QuireClientProxy>("QUIRE");
+  const placed = once(nest.probe, "placed");
+  await lastValueFrom(client.emit("order:Placed", new QuireRecord({ id: 2 }, { delayMs: 600_000 })));
+  memory.kill((await client.unwrap().topic("order.placed").partitions())[0]?.leader ?? 0);
+  await memory.clock.advance("10 minutes");
+  assert.deepEqual((await placed)[0][0], { id: 2 });
+  assert.equal(await firstValueFrom(client.send({ cmd: "answer" }, "yes")), "yes");
+  await tested.close();
 });

@@ -1,6 +1,6 @@
 /** Puts a client from a package registry into the user's cache folder. */
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempDisposableSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { lacks, run } from "../../deploy/artefacts/tools.ts";
@@ -40,13 +40,10 @@ export function installation({ name, version, tools, sources = [], commands }: R
       console.log(`installing ${name} ${version} in ${folder}`);
       mkdirSync(CACHE, { recursive: true });
       // The folder gets its name last, so that an interrupted installation is not taken for a complete one.
-      const partial = mkdtempSync(join(CACHE, "partial-"));
-      try {
-        for (const command of commands(partial)) await run(command, { cwd: partial });
-        renameSync(partial, folder);
-      } finally {
-        rmSync(partial, { recursive: true, force: true });
-      }
+      using temporary = mkdtempDisposableSync(join(CACHE, "partial-"));
+      const partial = temporary.path;
+      for (const command of commands(partial)) await run(command, { cwd: partial });
+      renameSync(partial, folder);
     },
   };
 }

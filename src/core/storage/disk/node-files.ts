@@ -164,12 +164,8 @@ export const nodeFiles: Files = {
   async syncFolder(path) {
     // Windows refuses to sync a folder that is open for reading, with EPERM.
     if (process.platform === "win32") return;
-    const handle = await fsp.open(path, "r");
-    try {
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
+    await using handle = await fsp.open(path, "r");
+    await handle.sync();
   },
 
   async space(path) {

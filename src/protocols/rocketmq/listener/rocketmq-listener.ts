@@ -121,7 +121,7 @@ function serveUnary(
         Object.assign(session, { clientId: clientIdIn(headers), language: languageIn(headers) }),
       );
       if (!signal.aborted) count(answer);
-      return answer.status ? answer : Object.assign({}, answer, { status: OK });
+      return answer.status ? answer : { ...answer, status: OK };
     },
   );
 }

@@ -90,8 +90,7 @@ export class ActiveCall {
 
   /** The call for functions that check permissions and charge quotas themselves. Read it after the last step. */
   get session(): SessionCall {
-    // Several spreads in one literal take many times as long.
-    return Object.assign({}, UNGUARDED, this.guards, this.context);
+    return { ...UNGUARDED, ...this.guards, ...this.context };
   }
 
   get hasEnded(): boolean {

@@ -91,25 +91,21 @@ export async function* readRecords(
   path: string,
   keptBytes: number,
 ): AsyncGenerator<{ records: Buffer[]; bytes: number }> {
-  const file = await open(path);
-  try {
-    let record: Buffer | undefined;
-    for (let position = 0, isLast = false; !isLast; position += READ_BYTES) {
-      const read = await readAt(file, position, READ_BYTES);
-      isLast = read.length < READ_BYTES;
-      const records: Buffer[] = [];
-      for (const { type, data } of fragmentsOf(codecs, read)) {
-        if (type === Fragment.full || type === Fragment.first) record = data;
-        else if (record === undefined) throw new FormatError("a record has no beginning");
-        else if (record.length < keptBytes) record = Buffer.concat([record, data]);
-        if (type === Fragment.first || type === Fragment.middle) continue;
-        records.push(record);
-        record = undefined;
-      }
-      yield { records, bytes: read.length };
+  await using file = await open(path);
+  let record: Buffer | undefined;
+  for (let position = 0, isLast = false; !isLast; position += READ_BYTES) {
+    const read = await readAt(file, position, READ_BYTES);
+    isLast = read.length < READ_BYTES;
+    const records: Buffer[] = [];
+    for (const { type, data } of fragmentsOf(codecs, read)) {
+      if (type === Fragment.full || type === Fragment.first) record = data;
+      else if (record === undefined) throw new FormatError("a record has no beginning");
+      else if (record.length < keptBytes) record = Buffer.concat([record, data]);
+      if (type === Fragment.first || type === Fragment.middle) continue;
+      records.push(record);
+      record = undefined;
     }
-  } finally {
-    await file.close();
+    yield { records, bytes: read.length };
   }
 }
 
@@ -182,30 +178,26 @@ function handleAt(cursor: Cursor): Handle {
 
 /** Verifies every block of a table, and yields the number of bytes of each read. */
 export async function* verifyTable(codecs: Codecs, path: string, length: number): AsyncGenerator<number> {
-  const file = await open(path);
+  await using file = await open(path);
   const read = async ({ start, end }: Handle): Promise<Buffer> => {
     // The comparison also fails for NaN, which a damaged footer can contain.
     const bytes = end <= length ? await readAt(file, start, end - start) : undefined;
     if (bytes?.length !== end - start) throw new FormatError(`it ends before byte ${end}`);
     return bytes;
   };
-  try {
-    const footer = await read({ start: length - FOOTER_BYTES, end: length });
-    if (footer.readBigUInt64LE(FOOTER_BYTES - 8) !== TABLE_MAGIC) throw new FormatError("its footer is damaged");
-    const cursor = new Cursor(footer);
-    // The first index lists the block of the Bloom filter, and the second one the blocks of the entries.
-    for (const index of [handleAt(cursor), handleAt(cursor)]) {
-      const block = await read(index);
-      verifyBlock(codecs, block, index);
-      for (const run of inRuns(handlesIn(codecs, block))) {
-        const bytes = await read(run);
-        for (const handle of run.handles)
-          verifyBlock(codecs, bytes.subarray(handle.start - run.start, handle.end - run.start), handle);
-        yield bytes.length;
-      }
+  const footer = await read({ start: length - FOOTER_BYTES, end: length });
+  if (footer.readBigUInt64LE(FOOTER_BYTES - 8) !== TABLE_MAGIC) throw new FormatError("its footer is damaged");
+  const cursor = new Cursor(footer);
+  // The first index lists the block of the Bloom filter, and the second one the blocks of the entries.
+  for (const index of [handleAt(cursor), handleAt(cursor)]) {
+    const block = await read(index);
+    verifyBlock(codecs, block, index);
+    for (const run of inRuns(handlesIn(codecs, block))) {
+      const bytes = await read(run);
+      for (const handle of run.handles)
+        verifyBlock(codecs, bytes.subarray(handle.start - run.start, handle.end - run.start), handle);
+      yield bytes.length;
     }
-  } finally {
-    await file.close();
   }
 }
 

@@ -16,7 +16,7 @@ export async function withModel(
   { seed, brokers, groups }: ModelOptions,
   script: (run: ModelRun, operations: RandomOperations) => Promise<void>,
 ): Promise<void> {
-  const cluster = await startTestCluster({ seed, brokers, now: Date.UTC(2030, 0) });
+  await using cluster = await startTestCluster({ seed, brokers, now: Date.UTC(2030, 0) });
   const specs = new JobSpecs(new RandomStream(seed, "jobs"));
   const lines: string[] = [];
   try {
@@ -30,7 +30,5 @@ export async function withModel(
     await run.checkEffects();
   } catch (cause) {
     throw new Error([`the operations of seed ${seed}:`, ...lines, `FAILED: ${cause}`].join("\n"), { cause });
-  } finally {
-    await cluster.stop();
   }
 }
