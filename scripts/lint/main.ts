@@ -5,11 +5,13 @@ import { checkImports } from "./check-imports.ts";
 import { checkLineSavers } from "./check-line-savers.ts";
 import { checkLists, LISTS } from "./check-lists.ts";
 import { checkProtocolUsers } from "./check-protocol-users.ts";
+import { checkOldFormats } from "./check-old-formats.ts";
 import { checkTerms } from "./check-terms.ts";
 
 const problems = [
   ...checkImports("src"),
   ...checkProtocolUsers("."),
+  ...checkOldFormats("src"),
   ...checkTerms(),
   ...checkLineSavers("src"),
   ...LISTS.flatMap(checkLists),

@@ -88,8 +88,8 @@ export interface GroupChange {
   readonly coordinator: NodeId;
   readonly strategy: AssignmentStrategy;
   /**
-   * The time of the change: the latest bound of cluster time. At feature level 2 and above, the metadata instead
-   * contains the time at which the controller appended the command.
+   * The time of the change: the latest bound of cluster time. The metadata instead contains the time at which the
+   * controller appended the command, if its entry has one.
    */
   readonly nowMs: number;
   /** The new filter of a group without members; null removes it. Absent if it stays. */

@@ -25,10 +25,7 @@ export interface MoveProgress extends MoveRequest {
   readonly obstacle: string | undefined;
 }
 
-/**
- * Only the controller accepts these requests, like those of `ClusterAdmin`. Changes fail with FEATURE_LEVEL_UNSUPPORTED
- * below `features.operations`.
- */
+/** Only the controller accepts these requests, like those of `ClusterAdmin`. */
 export interface MovesAdmin {
   /**
    * Stores moves in the metadata, where every later controller finds them. A move replaces the earlier move of its

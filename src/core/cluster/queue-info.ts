@@ -106,16 +106,13 @@ export interface ConfigureQueue {
       keyof Abandoning | "failuresMax" | "retryDelayMsMin" | "retryDelayMsMax" | "deadLetterTopic" | "filter"
     >
   >;
-  /** For a group that the command creates at `earliest`, or restarts. From feature level 9 on, like `restarts`. */
+  /** For a group that the command creates at `earliest`, or restarts. */
   readonly startOffsets?: readonly number[];
   /** Replaces an existing group by a new one with the same settings. */
   readonly restarts?: boolean;
   /** For a group that the command creates. */
   readonly isShare?: true;
-  /**
-   * Present if the command declares the route of the dead letters. A restore or the controller sets it, from feature
-   * level 10 on.
-   */
+  /** Present if the command declares the route of the dead letters. A restore or the controller sets it. */
   readonly by?: (Authored & Partial<Pick<DeadLetterRoute, "isChosen">>) | undefined;
 }
 

@@ -27,7 +27,7 @@ export interface BrokerInfo {
   readonly listeners?: AddressByProtocol;
   /** Empty if the broker has no rack. */
   readonly rack: string;
-  /** Absent if the broker names no machine, and below `features.machines`. `machineOf` supplies the default. */
+  /** Absent if the broker names no machine. `machineOf` supplies the default. */
   readonly machine?: string;
   /**
    * Absent for a broker in normal service. A `drained` broker keeps its replicas, and leads a partition only if no
@@ -127,10 +127,7 @@ export interface TopicInfo extends TopicSpec {
   /** Unique. Unlike the name, the id is not used again after the topic is deleted. */
   readonly topicId: string;
   readonly createdMs: number;
-  /**
-   * The number of partitions before the first ones were added at feature level 9 or higher; absent until then. Half
-   * messages use only these.
-   */
+  /** The number of partitions before the first recorded addition; absent until then. Half messages use only these. */
   readonly originalPartitions?: number;
   /** The additions of partitions that keep the order of keys, oldest first. Absent if there are none. */
   readonly growths?: readonly Growth[];

@@ -70,7 +70,7 @@ export interface ResourceReport {
   readonly syncMs?: number | undefined;
 }
 
-/** What protects a broker. Brokers of releases without security report that nothing is lacking. */
+/** What protects a broker. */
 export interface SecurityReport {
   /** Whether the broker listens beyond loopback, and accepts connections without TLS. */
   readonly lacksTls: boolean;
@@ -115,13 +115,12 @@ export interface BrokerReport extends ResourceReport, SecurityReport {
   readonly holdUps?: readonly HoldUp[];
   /** Null if the broker has no object store. */
   readonly store?: StoreReport | null;
-  /** Null in releases that do not verify their data. After decoding, its missing cycles are null too. */
+  /** After decoding, its missing cycles are null. */
   readonly verification?: VerificationStatus | null;
   /** Some of the files that the verification could not repair. */
   readonly damagedFiles?: readonly DamagedFile[];
   /** All other brokers, as the replication to them shows. */
   readonly followers: readonly FollowerReport[];
-  /** Null from an older release. */
   readonly links?: Links | null;
   /** Only in the answer to a cursor: the first page of the changed rows. `topics` and `queues` are then empty. */
   readonly rows?: RowsPage | null;
@@ -225,7 +224,7 @@ export interface QueueGroupReport {
   readonly fullPartitions: number;
   /** The number of workers that are connected to the broker or hold its jobs. */
   readonly workers: number;
-  /** The number of jobs that they can run at a time. Undefined if it is unknown, and from older brokers. */
+  /** The number of jobs that they can run at a time. Undefined if it is unknown. */
   readonly concurrency?: number | undefined;
   readonly donePerSecond: number;
   /** Failed attempts. */
@@ -234,7 +233,7 @@ export interface QueueGroupReport {
   readonly deadLetterAgeMs?: number | undefined;
   /** In a group that can be abandoned, the time since which jobs wait while no worker asks for any. */
   readonly unusedSinceMs?: number | undefined;
-  /** The replicated totals of an AMQP queue. Undefined for other groups, and from older brokers. */
+  /** The replicated totals of an AMQP queue. Undefined for other groups. */
   readonly received?: number | undefined;
   readonly acknowledged?: number | undefined;
 }

@@ -1,7 +1,7 @@
 /** Converts between the types of `cluster/` and the messages with which brokers form a cluster. */
 import { encodeListeners, hasListeners, listenersIn } from "../../base/cluster/listener-addresses.ts";
 import { QuireError } from "../../base/errors.ts";
-import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
+import { FIRST_FEATURE_LEVEL } from "../../base/feature-level.ts";
 import { nodeId } from "../../base/ids.ts";
 import { limits } from "../../base/limits.ts";
 import type { Init } from "../../wire/messages/messages.ts";
@@ -47,7 +47,7 @@ export function probeAnswerFrom({
   };
 }
 
-export const featureLevelFrom = (broker: BrokerMessage | null): number => broker?.featureLevel || OLDEST_FEATURE_LEVEL;
+export const featureLevelFrom = (broker: BrokerMessage | null): number => broker?.featureLevel || FIRST_FEATURE_LEVEL;
 
 /** @throws QuireError INVALID_FIELD */
 export function brokerInfoFrom(broker: BrokerMessage | null): BrokerInfo {

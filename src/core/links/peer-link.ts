@@ -12,7 +12,7 @@ import type { DiskHealth } from "../../base/cluster/disk-health.ts";
 import type { DiskRoom } from "../../base/cluster/disk-room.ts";
 import type { LinkReport } from "../../base/cluster/link-health.ts";
 import { QuireError } from "../../base/errors.ts";
-import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
+import { FIRST_FEATURE_LEVEL } from "../../base/feature-level.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { Clock, Logger, Random } from "../../base/ports.ts";
 import type { Dial } from "../../wire/transport.ts";
@@ -446,7 +446,7 @@ export class PeerLink {
     // During an upgrade of the peer, a stream to its former process can still be open. The lowest feature level is safe
     // for both processes.
     else if (this.#state !== "up")
-      this.#goUp(first.incarnation, Math.min(...hellos.map((hello) => hello?.featureLevel ?? OLDEST_FEATURE_LEVEL)));
+      this.#goUp(first.incarnation, Math.min(...hellos.map((hello) => hello?.featureLevel ?? FIRST_FEATURE_LEVEL)));
   }
 
   #goUp(incarnation: string, featureLevel: number): void {

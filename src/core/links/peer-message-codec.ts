@@ -6,7 +6,7 @@
 import { type DiskHealth, diskHealthNumber, diskHealthOfNumber } from "../../base/cluster/disk-health.ts";
 import type { DiskRoom } from "../../base/cluster/disk-room.ts";
 import { type LinkReport, linkHealths } from "../../base/cluster/link-health.ts";
-import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
+import { FIRST_FEATURE_LEVEL } from "../../base/feature-level.ts";
 import { replicaSetId, term } from "../../base/ids.ts";
 import { limits, MIB } from "../../base/limits.ts";
 import { frameBytes } from "../../base/records/frame-codec.ts";
@@ -280,7 +280,7 @@ function readHello(reader: ProtoReader): Hello {
     incarnation: "",
     toNodeId: 0,
     peerAddress: "",
-    featureLevel: OLDEST_FEATURE_LEVEL,
+    featureLevel: FIRST_FEATURE_LEVEL,
   };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === HelloField.protocolVersion) hello.protocolVersion = reader.int32();

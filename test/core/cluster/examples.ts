@@ -1,4 +1,4 @@
-import { OLDEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
+import { FIRST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
 import type { NodeId, ReplicaId, ReplicaSetId } from "../../../src/base/ids.ts";
 import { replicaId, replicaSetId, term } from "../../../src/base/ids.ts";
 import type { Random } from "../../../src/base/ports.ts";
@@ -23,7 +23,7 @@ export const founding = (...nodeIds: number[]): FoundingRecord =>
     "cluster-1",
     nodeIds.map((nodeId) => `${nodeId}@host${nodeId}:9801`).join(","),
     nodeIds.map((nodeId) => broker(nodeId)),
-    OLDEST_FEATURE_LEVEL,
+    FIRST_FEATURE_LEVEL,
   );
 
 export const settings: TopicSettings = {

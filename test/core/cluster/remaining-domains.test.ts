@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../src/base/feature-level.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.ts";
 import type { BrokerInfo } from "../../../src/core/cluster/view.ts";
 import { broker, founding, node } from "./examples.ts";
 import { clusterOfThree } from "./fake-cluster.ts";
@@ -8,7 +8,7 @@ import { clusterOfThree } from "./fake-cluster.ts";
 /** Returns the controller of the founders 1 to 3, each on a machine of its own, and of the further brokers. */
 async function controllerWith(
   further: readonly BrokerInfo[],
-  { replicas = 3, featureLevel = features.domainCheck.level } = {},
+  { replicas = 3, featureLevel = NEWEST_FEATURE_LEVEL } = {},
 ) {
   const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel });
   const { controller } = cluster.brokers.get(node(1)) ?? assert.fail();

@@ -26,7 +26,7 @@ interface SavedAccess {
     readonly users: StoredUser[];
     readonly rules: AccessRule[];
     readonly quotas: Quota[];
-    /** Absent below `features.formerAuthors`. */
+    /** Absent below feature level 11. */
     readonly formerUsers?: SavedFormerUsers | undefined;
   };
 }
@@ -42,7 +42,7 @@ export function withoutAccessKeys(snapshot: string): string {
   return JSON.stringify({ ...saved, access: { ...saved.access, users } });
 }
 
-/** The commands exist from feature level 5 on, where every command has a time. */
+/** These commands always have a time. */
 type Dated = Pick<ApplyContext, "acceptedTimeMs">;
 
 /**
@@ -93,7 +93,6 @@ export class Access implements MetadataSection {
     return this.#version;
   }
 
-  /** Leaves the field out until the first command, so that snapshots stay the same below feature level 5. */
   save(): SavedAccess {
     if (this.#version === 0) return {};
     return {

@@ -33,7 +33,6 @@ export class Balance implements MetadataSection, BalanceNotes {
     },
   };
 
-  /** Leaves an empty section out, so that snapshots below `features.operations` keep their bytes. */
   save(): Saved {
     const balance = {
       newcomers: [...this.newcomers],

@@ -1,6 +1,6 @@
 import { decodeListeners, type EncodedListeners, encodeListeners } from "../../../base/cluster/listener-addresses.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { OLDEST_FEATURE_LEVEL } from "../../../base/feature-level.ts";
+import { FIRST_FEATURE_LEVEL } from "../../../base/feature-level.ts";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId } from "../../../base/ids.ts";
 import { limits } from "../../../base/limits.ts";
 import { brokerNotFound, brokerRemoved } from "../../../base/refusals.ts";
@@ -36,7 +36,7 @@ interface SetBrokerState {
   readonly nodeId: NodeId;
   readonly state: BrokerState;
   readonly successor?: NodeId;
-  /** Refuses a removal that leaves too few machines or racks. Absent below `features.domainCheck`. */
+  /** Refuses a removal that leaves too few machines or racks. Absent below feature level 9. */
   readonly keepsDomains?: true;
 }
 
@@ -58,11 +58,11 @@ interface RemoveBroker {
 interface SavedBrokers {
   readonly brokers: readonly (StoredBroker & EncodedListeners)[];
   readonly retired: readonly (readonly [string, NodeId])[];
-  /** Absent while the founders are the voters. This is always so below `features.operations`. */
+  /** Absent while the founders are the voters. */
   readonly voters?: readonly NodeId[];
   /** Absent until a broker is removed. */
   readonly removed?: readonly string[];
-  /** Absent until a founder is removed, and below `features.formerFounders`. */
+  /** Absent until a founder is removed, and below feature level 9. */
   readonly formerFounders?: readonly (readonly [NodeId, string])[];
 }
 
@@ -91,7 +91,7 @@ export class Brokers implements MetadataSection {
 
   readonly commands = {
     "register-broker": (
-      { broker: encoded, featureLevel = OLDEST_FEATURE_LEVEL }: RegisterBroker,
+      { broker: encoded, featureLevel = FIRST_FEATURE_LEVEL }: RegisterBroker,
       context: ApplyContext,
     ): Applied<BrokerRegistration> => {
       const broker = decodeListeners(encoded);

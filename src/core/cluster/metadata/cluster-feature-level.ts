@@ -1,7 +1,10 @@
 import { QuireError } from "../../../base/errors.ts";
-import { features, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.ts";
+import { FIRST_FEATURE_LEVEL, NEWEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.ts";
 import type { FoundingRecord } from "../formation/cluster-membership.ts";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
+
+/** The feature level from which the metadata stores a compatibility. */
+const COMPATIBILITY_LEVEL = 11;
 
 interface RaiseFeatureLevel {
   readonly kind: "raise-feature-level";
@@ -31,7 +34,7 @@ export class ClusterFeatureLevel implements MetadataSection {
    */
   #compatibility: string | undefined;
 
-  constructor({ featureLevel = OLDEST_FEATURE_LEVEL, compatibility }: FoundingRecord) {
+  constructor({ featureLevel = FIRST_FEATURE_LEVEL, compatibility }: FoundingRecord) {
     this.#level = featureLevel;
     this.#compatibility = compatibility;
   }
@@ -44,8 +47,7 @@ export class ClusterFeatureLevel implements MetadataSection {
       checkSupported(featureLevel);
       for (const { nodeId, incarnation } of sections.brokers.all.values())
         if (!incarnations.includes(incarnation)) throw raisedMeanwhile(nodeId);
-      if (supports(featureLevel, features.compatibility))
-        this.#compatibility ??= compatibility ?? releaseAtLevel(this.#level);
+      if (featureLevel >= COMPATIBILITY_LEVEL) this.#compatibility ??= compatibility ?? releaseAtLevel(this.#level);
       this.#level = Math.max(this.#level, featureLevel);
       // Brokers register the addresses that the former level has not stored.
       return { result: undefined, change: { ...NO_CHANGE, brokers: true } };
@@ -68,7 +70,7 @@ export class ClusterFeatureLevel implements MetadataSection {
     };
   }
 
-  restore({ featureLevel = OLDEST_FEATURE_LEVEL, compatibility }: Saved): void {
+  restore({ featureLevel = FIRST_FEATURE_LEVEL, compatibility }: Saved): void {
     checkSupported(featureLevel);
     this.#compatibility = compatibility;
     this.#level = featureLevel;

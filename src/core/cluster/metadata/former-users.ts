@@ -20,7 +20,7 @@ export class FormerUsers {
   #sweepAt = 2 * NEWEST_KEPT;
 
   /**
-   * Returns what is kept of a deleted author. An author without an id is from below `features.formerAuthors`, or from a
+   * Returns what is kept of a deleted author. An author without an id is from below feature level 11, or from a
    * backup.
    */
   of({ user, userId }: Author): FormerUser | undefined {

@@ -36,8 +36,7 @@ export interface MetadataSection {
    */
   readonly commands: Readonly<Record<string, (command: never, context: ApplyContext) => Applied>>;
   /**
-   * Returns the section's fields of a snapshot. At feature level 1, these are the fields of release 0.1.0, in the same
-   * order. A list that can have many thousands of rows should be `SavedRows`.
+   * Returns the section's fields of a snapshot. A list that can have many thousands of rows should be `SavedRows`.
    */
   save(): object;
   /** Restores the state from the section's fields of a snapshot. Called at most once, on a new section. */

@@ -28,10 +28,7 @@ interface InitProducer {
   readonly owner?: string | undefined;
 }
 
-/**
- * Dates the last use of named producers with the time of the command. Ids without a name are ignored. From feature
- * level 4 on.
- */
+/** Dates the last use of named producers with the time of the command. Ids without a name are ignored. */
 interface RecordProducerUse {
   readonly kind: "record-producer-use";
   readonly producerIds: readonly number[];
@@ -57,7 +54,7 @@ export interface NamedProducer {
   readonly owner?: string;
 }
 
-/** A row has no `usedMs` below feature level 4, so that snapshots keep the bytes of earlier releases. */
+/** A row has no `usedMs` until a use is recorded. */
 type NamedRow = readonly [name: string, producerId: number, epoch: number, usedMs?: number, owner?: string];
 
 /**

@@ -307,7 +307,6 @@ export class Queues implements MetadataSection, QueuesView {
     if (deleted.length > 0) this.#nextVersion(deleted);
   }
 
-  /** Leaves the field out until the first change, so that snapshots stay the same below feature level 3. */
   save(): Omit<SavedQueues, "queues"> & { readonly queues?: Saving<Required<SavedQueues>["queues"]> } {
     if (this.#version === 0) return {};
     return {

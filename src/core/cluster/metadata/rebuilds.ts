@@ -97,7 +97,6 @@ export class Rebuilds implements MetadataSection {
     if (isRebuilding(partition)) for (const nodeId of replacedBrokers(partition)) this.#declined.add(nodeId);
   }
 
-  /** Leaves an empty section out, so that snapshots below `features.rebuild` keep their bytes. */
   save(): Saved {
     const rebuilds = { absences: this.#absences, begun: [...this.#begun], declined: [...this.#declined] };
     return Object.values(rebuilds).some((list) => list.length > 0) ? { rebuilds } : {};

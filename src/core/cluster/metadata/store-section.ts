@@ -85,7 +85,6 @@ export class StoreSection implements MetadataSection, StoreNotes {
     if (hasObjects && this.deleted.size < DELETED_MAX) this.deleted.add(topicId);
   }
 
-  /** Leaves an empty section out, so that snapshots below `features.tiers` keep their bytes. */
   save(): Saved {
     const isEmpty = this.claim === undefined && this.seeds.size + this.#staged.length === 0;
     return isEmpty

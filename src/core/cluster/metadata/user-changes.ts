@@ -41,7 +41,6 @@ export function userAfter(command: SetUser, known: StoredUser | undefined, occas
   };
 }
 
-/** Leaves the field out if it is empty, so that snapshots stay the same below feature level 10. */
 function notesAfter({ notes }: SetUser, known: StoredUser | undefined): Pick<StoredUser, "notes"> {
   const kept = Object.entries({ ...known?.notes, ...notes }).filter(
     (note): note is [string, string] => note[1] !== null,

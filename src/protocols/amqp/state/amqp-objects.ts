@@ -1,9 +1,9 @@
 import { type Author, authorsIn } from "../../../base/access/authors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { finish, type Sliced, visitEach } from "../../../base/scheduler/sliced.ts";
 import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.ts";
 import { type Applied, type ApplyContext, NO_CHANGE } from "../../../core/cluster/metadata/metadata-section.ts";
 import type { ProtocolSection } from "../../../core/cluster/metadata/protocol-sections.ts";
+import { wasAppendedWith } from "../../../core/cluster/metadata/replayed-level.ts";
 import { SavedRows, type Saving } from "../../../core/cluster/metadata/saved-rows.ts";
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.ts";
 import { amqpLimits } from "../model/amqp-limits.ts";
@@ -80,8 +80,7 @@ function backlogTtls(
   topic: CreateAmqpQueue["topic"],
   { sections, acceptedTimeMs = 0 }: ApplyContext,
 ): readonly FormerTtl[] {
-  if ("topicId" in topic || topic.group === undefined || !supports(sections.featureLevel.level, features.amqpRules))
-    return [];
+  if ("topicId" in topic || topic.group === undefined || !wasAppendedWith(sections, "amqpRules")) return [];
   return topic.ttls ?? ttlPeriodsOf(queueRulesOf(table), acceptedTimeMs);
 }
 
@@ -98,7 +97,7 @@ function rulesAfterPolicy({ sections, acceptedTimeMs = 0 }: ApplyContext) {
     const known = derived.get(policy)?.get(key);
     if (known !== undefined) return known;
     const after = queueRulesOf(table, policy);
-    const rules = !supports(sections.featureLevel.level, features.amqpRules)
+    const rules = !wasAppendedWith(sections, "amqpRules")
       ? after
       : withFormerTtls(after, ttlPeriodsOf(before, acceptedTimeMs));
     derived.get(policy)?.set(key, rules);
@@ -302,7 +301,7 @@ export class AmqpObjects implements ProtocolSection {
     }
     const changes: MetadataChange[] = [];
     this.#store.deleteBindingsOfVhost(name);
-    if (supports(context.sections.featureLevel.level, features.adoptedTopics)) {
+    if (wasAppendedWith(context.sections, "adoptedTopics")) {
       // These come first, because they would keep the topics of the others.
       for (const queue of vhost.queues.values()) if (!queue.ownsTopic) changes.push(this.#deleteQueue(queue, context));
     }
@@ -426,7 +425,7 @@ export class AmqpObjects implements ProtocolSection {
     context: ApplyContext,
   ): MetadataChange[] {
     const given = { vhost, name, pattern, applyTo, priority, definition, ...authorsIn({ authors }) };
-    const policy = supports(context.sections.featureLevel.level, features.amqpRules) ? revised(given) : given;
+    const policy = wasAppendedWith(context.sections, "amqpRules") ? revised(given) : given;
     const known = this.#store.vhost(vhost).policies.get(name);
     if (JSON.stringify(known) === JSON.stringify(policy)) return [];
     this.#store.checkRoom("policies", policy, known);

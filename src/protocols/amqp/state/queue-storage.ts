@@ -1,12 +1,12 @@
 /** Creates, changes and deletes the topic and the queue group of a stored queue. */
 
 import { QuireError } from "../../../base/errors.ts";
-import { features, supports } from "../../../base/feature-level.ts";
 import { queueNotFound, topicNotFound } from "../../../base/refusals.ts";
 import { isCompanion } from "../../../base/topics/companion-topic.ts";
 import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.ts";
 import { type ApplyContext, NO_CHANGE } from "../../../core/cluster/metadata/metadata-section.ts";
 import type { MetadataSections } from "../../../core/cluster/metadata/metadata-sections.ts";
+import { wasAppendedWith } from "../../../core/cluster/metadata/replayed-level.ts";
 import type { CreateTopic } from "../../../core/cluster/metadata/topics.ts";
 import type { TopicSpec } from "../../../core/cluster/view.ts";
 import { describeObject, preconditionFailed } from "../model/amqp-refusals.ts";
@@ -47,7 +47,7 @@ export function createStorage(
 ): Storage & { readonly change: MetadataChange } {
   const { topics, queues, featureLevel } = context.sections;
   const isReserved = (name: string): boolean =>
-    name === RESERVED_TOPIC || (supports(featureLevel.level, features.remoting) && isCompanion(name));
+    name === RESERVED_TOPIC || (wasAppendedWith({ featureLevel }, "companionTopics") && isCompanion(name));
   const name = topicNamesFor(queue, topic).find((each) => !topics.all.has(each) && !isReserved(each));
   if (name === undefined)
     throw new QuireError("CONFLICT", `the topic name for ${describeObject("queue", queue)} is taken; try again`, {
@@ -116,7 +116,7 @@ export function updateStorage(queue: StoredQueueInfo, before: QueueRules, contex
 
 export function deleteStorage({ topic, group, ownsTopic }: StoredQueueInfo, context: ApplyContext): MetadataChange {
   const { topics, queues, protocols, featureLevel } = context.sections;
-  const isAdopted = supports(featureLevel.level, features.adoptedTopics) && protocols.queuesOfTopic(topic).length > 0;
+  const isAdopted = wasAppendedWith({ featureLevel }, "adoptedTopics") && protocols.queuesOfTopic(topic).length > 0;
   // A topic outlives its queue if another protocol needs it, or another queue has adopted it.
   if (ownsTopic && !isAdopted && protocols.deletionRefusal(topic) === undefined)
     return topics.commands["delete-topic"]({ kind: "delete-topic", name: topic }, context).change;

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../../src/base/feature-level.ts";
 import { silentLogger } from "../../../../src/base/ports.ts";
 import { encodeFoundingRecord } from "../../../../src/core/cluster/formation/cluster-membership.ts";
 import { decideFormation } from "../../../../src/core/cluster/formation/formation-plan.ts";
@@ -57,7 +56,7 @@ test("a cluster calls only while no founder is connected, and warns once of a se
   assert.deepEqual([calls, warnings.length, clock.timers], [2, 1, 0]);
 });
 
-test("the metadata keeps the last address of a removed founder, but not for brokers of an earlier release", () => {
+test("the metadata keeps the last address of a removed founder, but not in a log from below level 9", () => {
   const addressAt = (featureLevel: number): string | undefined => {
     const state = new MetadataState({ ...record, featureLevel });
     state.apply({ kind: "register-broker", broker: { ...broker(1), peerAddress: "moved:9801" }, featureLevel });
@@ -69,8 +68,5 @@ test("the metadata keeps the last address of a removed founder, but not for brok
     restored.restore(state.snapshot());
     return restored.sections.brokers.founders[0]?.peerAddress;
   };
-  assert.deepEqual(
-    [addressAt(features.formerFounders.level), addressAt(features.formerFounders.level - 1)],
-    ["moved:9801", "host1:9801"],
-  );
+  assert.deepEqual([addressAt(9), addressAt(8)], ["moved:9801", "host1:9801"]);
 });

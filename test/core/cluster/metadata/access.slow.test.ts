@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { AccessRule, Quota } from "../../../../src/base/access/access.ts";
-import { features } from "../../../../src/base/feature-level.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import { accessLimits } from "../../../../src/base/limits.ts";
 import { secretBytes } from "../../../../src/base/system-ports.ts";
 import type { AccessCommand, CreateToken, PasswordVerifiers } from "../../../../src/core/cluster/access-info.ts";
@@ -187,7 +187,7 @@ test("10,000 users with a password, a role and a token, and 10,000 rules take le
 });
 
 test("each note stays until a command names it", async () => {
-  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: features.userNotes.level - 1 });
+  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: NEWEST_FEATURE_LEVEL });
   const { controller } = cluster.brokers.get(node(1)) ?? assert.fail();
   const alice = { kind: "set-user", user: "alice" } as const;
   for (const change of [{ notes: { a: "1", b: "2" } }, { roles: ["staff"] }, { notes: { a: null } }])

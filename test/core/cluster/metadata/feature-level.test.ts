@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.ts";
-import { FEATURE_LEVEL_MIN, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
+import { FEATURE_LEVEL_MIN, FIRST_FEATURE_LEVEL, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import { METADATA_REPLICA_SET } from "../../../../src/base/ids.ts";
 import { checkFeatureLevelSupport } from "../../../../src/core/cluster/controller/brokers-admin.ts";
 import {
@@ -44,7 +44,7 @@ test("the commands and the snapshot of the first release give the same state", (
   for (const command of releasedCommands) replayed.apply(decodeCommand(Buffer.from(command)));
   const restored = new MetadataState(record);
   restored.restore(Buffer.from(releasedSnapshot));
-  const expected = { ...JSON.parse(releasedSnapshot), version: 2, featureLevel: OLDEST_FEATURE_LEVEL };
+  const expected = { ...JSON.parse(releasedSnapshot), version: 2, featureLevel: FIRST_FEATURE_LEVEL };
   for (const state of [replayed, restored]) assert.deepEqual(JSON.parse(state.snapshot().toString()), expected);
 });
 
@@ -83,7 +83,7 @@ test("the level of a snapshot is restored, whether it was taken before the raise
   const state = raisedState();
   const after = state.snapshot();
   state.restore(before);
-  assert.equal(state.sections.featureLevel.level, OLDEST_FEATURE_LEVEL);
+  assert.equal(state.sections.featureLevel.level, FIRST_FEATURE_LEVEL);
   state.restore(after);
   assert.equal(state.sections.featureLevel.level, NEWEST_FEATURE_LEVEL);
   assert.deepEqual(state.snapshot(), after);
@@ -91,7 +91,7 @@ test("the level of a snapshot is restored, whether it was taken before the raise
 
 test("a raise that was proposed twice changes nothing the second time, and a lower level is ignored", () => {
   const state = raisedState();
-  for (const featureLevel of [NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL]) {
+  for (const featureLevel of [NEWEST_FEATURE_LEVEL, FIRST_FEATURE_LEVEL]) {
     state.apply({ kind: "raise-feature-level", featureLevel, incarnations: ["disk-1", "disk-2", "disk-3"] });
     assert.equal(state.sections.featureLevel.level, NEWEST_FEATURE_LEVEL);
   }
@@ -105,7 +105,7 @@ test("of a registration and a raise at the same time, the one that is applied se
       registered.apply({ kind: "raise-feature-level", featureLevel: 2, incarnations: ["disk-1", "disk-2", "disk-3"] }),
     refusal("CONFLICT", /broker 4/),
   );
-  assert.equal(registered.sections.featureLevel.level, OLDEST_FEATURE_LEVEL);
+  assert.equal(registered.sections.featureLevel.level, FIRST_FEATURE_LEVEL);
 
   const raised = raisedState();
   assert.throws(() => raised.apply({ kind: "register-broker", broker: broker(4) }), refusal("CONFLICT", /broker 4/));
@@ -127,7 +127,7 @@ test("the controller raises the level, and all brokers apply it", async () => {
 
 test("the check before an upgrade names each broker that is not connected and each that is too old", async () => {
   const cluster = await clusterOfThree(founding(1, 2, 3));
-  cluster.featureLevels.set(node(2), OLDEST_FEATURE_LEVEL);
+  cluster.featureLevels.set(node(2), FIRST_FEATURE_LEVEL);
   const { incarnation, replicas } = await cluster.stop(node(2));
   await cluster.boot(broker(2), at(cluster, 1).cluster.founding.founders[1]?.replicaId ?? assert.fail(), {
     incarnation,
@@ -175,19 +175,19 @@ test("a raise that never reached another broker is lost with its controller, and
   await cluster.stop(node(1));
   await assert.rejects(raise, refusal("WRITE_OUTCOME_UNKNOWN"));
   await cluster.elect(METADATA_REPLICA_SET, node(2));
-  assert.equal(at(cluster, 2).view.featureLevel, OLDEST_FEATURE_LEVEL);
+  assert.equal(at(cluster, 2).view.featureLevel, FIRST_FEATURE_LEVEL);
   assert.equal(await at(cluster, 2).controller.raiseFeatureLevel(), FEATURE_LEVEL_MIN);
 });
 
 test("a broker below the cluster's level cannot register, whether it is new or known", async () => {
   const cluster = await clusterOfThree(founding(1, 2, 3));
   const { controller } = at(cluster, 1);
-  await controller.registerBroker(broker(4), OLDEST_FEATURE_LEVEL);
+  await controller.registerBroker(broker(4), FIRST_FEATURE_LEVEL);
   await cluster.boot(broker(4), cluster.founding.founders[0]?.replicaId ?? assert.fail());
   await controller.raiseFeatureLevel();
   for (const tooOld of [broker(5), { ...broker(2), address: "moved:9701" }])
     await assert.rejects(
-      controller.registerBroker(tooOld, OLDEST_FEATURE_LEVEL),
+      controller.registerBroker(tooOld, FIRST_FEATURE_LEVEL),
       refusal("FEATURE_LEVEL_UNSUPPORTED", /supports feature level 1; .* upgrade broker [25]$/),
     );
   await controller.registerBroker(broker(5), NEWEST_FEATURE_LEVEL);
@@ -197,11 +197,11 @@ test("a broker below the cluster's level cannot register, whether it is new or k
 test("a view says which level each connected broker supports", async () => {
   const cluster = await clusterOfThree(founding(1, 2, 3));
   const { view } = at(cluster, 1);
-  view.onPeerUp(node(2), "disk-2", OLDEST_FEATURE_LEVEL);
+  view.onPeerUp(node(2), "disk-2", FIRST_FEATURE_LEVEL);
   await cluster.stop(node(3));
   assert.deepEqual(
     [1, 2, 3].map((nodeId) => view.featureLevelOf(node(nodeId))),
-    [NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, undefined],
+    [NEWEST_FEATURE_LEVEL, FIRST_FEATURE_LEVEL, undefined],
   );
 });
 

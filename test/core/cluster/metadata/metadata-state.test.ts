@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.ts";
-import { features } from "../../../../src/base/feature-level.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import { type LogIndex, METADATA_REPLICA_SET } from "../../../../src/base/ids.ts";
 import { limits } from "../../../../src/base/limits.ts";
 import { decodeCommand, encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.ts";
@@ -321,7 +321,7 @@ test("a user who has all producer names gets no more, and other users still get 
   const filled = new MetadataState(founding(1, 2, 3));
   filled.apply({
     kind: "raise-feature-level",
-    featureLevel: features.producerShares.level,
+    featureLevel: NEWEST_FEATURE_LEVEL,
     incarnations: ["disk-1", "disk-2", "disk-3"],
   });
   for (let n = 0; n < limits.namedProducers; n++)

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features } from "../../../../src/base/feature-level.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.ts";
 import type { NodeId } from "../../../../src/base/ids.ts";
 import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.ts";
 import type { Absence } from "../../../../src/core/cluster/rebuild/absence.ts";
@@ -10,7 +10,7 @@ import { broker, founding, id, node, spec } from "../examples.ts";
 
 const ABSENT = node(3);
 const NOTE: Absence = { nodeId: ABSENT, countedMs: 9, delayMs: 9, phase: "rebuilding", moves: 0, obstacles: [] };
-const RECORD = { ...founding(1, 2, 3, 4, 5), featureLevel: features.rebuild.level };
+const RECORD = { ...founding(1, 2, 3, 4, 5), featureLevel: NEWEST_FEATURE_LEVEL };
 
 /** Returns metadata in which broker 3 is absent, with a topic on brokers 1 to 3. */
 function metadataWith(partitions: number): MetadataState {
@@ -106,7 +106,7 @@ test("a plan puts no second replica on a machine, and fills no disk beyond its r
   state.apply({
     kind: "register-broker",
     broker: { ...broker(5), machine: "broker-1" },
-    featureLevel: features.rebuild.level,
+    featureLevel: NEWEST_FEATURE_LEVEL,
   });
   const partitions = [0, 1, 2].map((partition) => ({ topic: "orders", partition, bytes: 10 }));
   const sized = plan(state, { sizes: { brokers: [{ nodeId: node(4), roomBytes: 25 }], partitions } });
@@ -117,7 +117,7 @@ test("a plan puts no second replica on a machine, and fills no disk beyond its r
   state.apply({
     kind: "register-broker",
     broker: { ...broker(4), machine: "broker-2" },
-    featureLevel: features.rebuild.level,
+    featureLevel: NEWEST_FEATURE_LEVEL,
   });
   assert.deepEqual(plan(state).stranded, [["no-machine", 3]]);
 });

@@ -1,5 +1,5 @@
 import { assert } from "../../../../base/assert.ts";
-import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../../base/feature-level.ts";
+import { FEATURE_LEVEL_MIN, NEWEST_FEATURE_LEVEL } from "../../../../base/feature-level.ts";
 import { metricsOf } from "../../../../base/metrics/metrics-of.ts";
 import type { Counter, Metrics } from "../../../../base/ports.ts";
 import type { ClusterView } from "../../../../core/cluster/view.ts";
@@ -91,7 +91,7 @@ function featuresOf(featureLevel: number): ApiVersionsResponse {
   const features = [
     {
       name: "quire.feature.level",
-      minVersion: OLDEST_FEATURE_LEVEL,
+      minVersion: FEATURE_LEVEL_MIN,
       maxVersion: NEWEST_FEATURE_LEVEL,
       level: featureLevel,
     },
