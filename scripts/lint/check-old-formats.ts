@@ -9,7 +9,6 @@ const READERS = [
   ...METADATA_STATE,
   "base/access/{authors,producer-owner}.ts",
   "base/records/**",
-  "client/outbox/record-row.ts",
   "core/broker/**/{state/*,*-state,*-steps,*-snapshot}.ts",
   "core/cluster/formation/cluster-membership.ts",
   "core/storage/**",

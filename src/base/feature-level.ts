@@ -1,6 +1,6 @@
 /**
  * The feature level of a cluster selects the formats that it writes. Every broker announces the newest level that it
- * supports. The level rises when all of them support the next one, and until then each can return to its former release.
+ * supports. The level can rise when all of them support the next one. Until then, each can be rolled back.
  */
 
 /** Messages and stored data without a level have this one. */

@@ -1,12 +1,9 @@
 /** What users of a compacted topic see: gaps in the offsets, also at the end of a partition. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { pathToFileURL } from "node:url";
 import { type Quire, type ReadOptions, type Topic, text } from "quiremq";
 import { InProcessCluster } from "../support/in-process-cluster.ts";
-import { releasedVersion } from "../support/released-version.ts";
 import { ReusedQuire } from "../support/reused-quire.ts";
-import { numbers } from "./queue-workload.ts";
 import { until } from "./test-cluster.ts";
 
 let cluster: InProcessCluster;
@@ -85,19 +82,4 @@ test("the command line shows the settings, and reads to the end", async () => {
     /^retention +does not apply\ncompaction +latest record of each key, tombstones for 1 s$/m,
   );
   assert.deepEqual([consumed.code, consumed.stdout], [0, "b1\na3\n"]);
-});
-
-const released = releasedVersion();
-test("the released client reads a compacted topic, and reaches an end after removed records", {
-  skip: typeof released === "string" && released,
-}, async () => {
-  const mixed = quire.topic<string>("released", { serializer: text });
-  await mixed.create({ partitions: 1, settings: { cleanup: "compact", tombstoneRetentionMs: 1_000 } });
-  await Promise.all(numbers(100).map((at) => mixed.send(`${at}`, { key: at % 2 === 0 ? "even" : `${at}` })));
-  await mixed.sendTombstone("99");
-  const left = numbers(99).filter((at) => at % 2 === 1 || at === 98);
-  await until("only the latest records are left", async () => (await offsets({}, mixed)).join() === left.join());
-  const { connect } = await import(pathToFileURL((released as { client: string }).client).href);
-  await using client: Quire = await connect({ brokers: cluster.addresses, producer: "released" });
-  assert.deepEqual(await offsets({}, client.topic<string>("released")), left);
 });

@@ -1,14 +1,11 @@
 /** Records that one kind of client writes and another reads. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { pathToFileURL } from "node:url";
 import kafkajs, { type KafkaMessage, type Producer } from "kafkajs";
 import { bytes, type ReceivedRecord, type Topic, type TopicSettings } from "quiremq";
-import { MIB } from "../../src/base/limits.ts";
 import { ProduceClient } from "../../src/protocols/kafka/tools/wire-client/generated/produce.ts";
 import { KafkaCluster } from "../support/kafka-cluster.ts";
 import { kafkaBatch, kafkaRecord, PACKINGS } from "../support/kafka-records.ts";
-import { releasedVersion } from "../support/released-version.ts";
 import { decode, encode, type Message, PlainClient } from "./plain-client.ts";
 import { until } from "./test-cluster.ts";
 
@@ -228,26 +225,4 @@ test("a Kafka consumer tells null from empty in the records of the TypeScript cl
 
   await sendNulls(topic.name, "none");
   assert.deepEqual(await consumeWithKafka(topic.name, 6), [0, 2, 4].flatMap(nullsFrom));
-});
-
-const released = releasedVersion();
-test("the released client reads a Kafka batch that is much larger than a message when it is uncompressed", {
-  skip: typeof released === "string" && released,
-}, async () => {
-  const topic = await create("released");
-  const value = "x".repeat(MIB / 4);
-  await producer.send({
-    topic: topic.name,
-    compression: CompressionTypes.ZSTD,
-    messages: Array.from({ length: 40 }, (_, at) => ({ key: `${at}`, value })),
-  });
-  const client = await import(pathToFileURL((released as { client: string }).client).href);
-  await using quire = await client.connect({ brokers: [cluster.brokers.broker(1).address] });
-  let next = 3;
-  for await (const record of quire
-    .topic(topic.name, { serializer: client.text })
-    .read({ from: { offset: next }, to: "latest" })) {
-    assert.ok(record.offset === next && record.key === `${next++}` && record.value === value);
-  }
-  assert.equal(next, 40);
 });

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, type TestContext, test } from "node:test";
-import { pathToFileURL } from "node:url";
 import { credentials } from "@grpc/grpc-js";
 import kafkajs from "kafkajs";
 import { bytes, connect, type Quire, type Topic } from "quiremq";
@@ -18,7 +17,6 @@ import { MemoryStore } from "../core/object-store/memory-store.ts";
 import { STEADY_LEADERS } from "../support/in-process-cluster.ts";
 import { KafkaCluster } from "../support/kafka-cluster.ts";
 import { digest, LARGE_BYTES, LARGE_TOPIC, largeValue } from "../support/large-values.ts";
-import { releasedVersion } from "../support/released-version.ts";
 import { ReusedQuire } from "../support/reused-quire.ts";
 import { SecuredCluster } from "../support/secured-cluster.ts";
 import { type Message, Stubs, until } from "../support/stubs.ts";
@@ -155,20 +153,6 @@ test("the command line creates a topic for large records, writes and reads one, 
   );
 
   assert.ok((await run(["consume", "restored", "--from", "earliest", "--count", "1"])).includes(line));
-});
-
-const released = releasedVersion("0.2.0");
-test("the reader and the worker of a released client stop at a large record, and name the remedy", {
-  skip: typeof released === "string" && released,
-}, async () => {
-  const { topic, other } = await create("released");
-  await topic.send(VALUE);
-  const client = await import(pathToFileURL((released as { client: string }).client).href);
-  await using quire: Quire = await client.connect({ brokers: [other] });
-  const refusal = { message: /needs a message of \d+ bytes.* upgrade quiremq/ };
-
-  await assert.rejects(digestsIn(quire, topic.name), refusal);
-  await assert.rejects((await quire.topic(topic.name).work("workers", () => {})).done, refusal);
 });
 
 test("with logins, the first request of a connection may be large, and one without a login is refused", async (context) => {

@@ -1,10 +1,8 @@
 /** Transactions as a program in another language uses them: with generated stubs, through any broker. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { pathToFileURL } from "node:url";
 import type { Quire, ReadOptions } from "../../src/client/index.ts";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.ts";
-import { releasedVersion } from "../support/released-version.ts";
 import { type Message, Stubs } from "../support/stubs.ts";
 import { startCoordinators } from "./start-coordinators.ts";
 import { until } from "./test-cluster.ts";
@@ -121,23 +119,6 @@ test("aborted records reach no reader, consumer or worker, and count in no lag",
     assert.equal((await topic.queue(group).describe()).waiting, 0);
   }
   assert.deepEqual(handled, [3, 3, 3]);
-});
-
-const released = releasedVersion();
-test("the released client reads committed records only, and reaches an end after aborted ones", {
-  skip: typeof released === "string" && released,
-}, async () => {
-  await create("released");
-  await quire.transaction((tx) => tx.send(quire.topic("released"), 1));
-  const tx = await begin();
-  await tx.write("released", recordsOf(2));
-  await tx.end(false);
-  const { connect } = await import(pathToFileURL((released as { client: string }).client).href);
-  for (const value of [3, 4]) {
-    await using client: Quire = await connect({ brokers: cluster.addresses, producer: "released" });
-    assert.deepEqual(await read("released", {}, client), value === 3 ? [1] : [1, 3]);
-    await client.topic("released").send(value);
-  }
 });
 
 test("the timeout ends an abandoned transaction, and a batch that arrives after the end holds up nobody", async () => {

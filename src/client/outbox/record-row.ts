@@ -1,7 +1,7 @@
 /** Converts between a record and its row. */
 import { QuireError } from "../../base/errors.ts";
 import { checkTopicName } from "../../base/names.ts";
-import { hasJobFeatures, type JobOptions } from "../../base/queues/job-options.ts";
+import { type JobOptions } from "../../base/queues/job-options.ts";
 import type { WriteRequest } from "../produce/topic-writer.ts";
 import type { TextValues } from "./sql-libraries.ts";
 
@@ -37,8 +37,7 @@ const TRACE = "trace";
 
 /**
  * The column `headers` also tells the format of its row: a list in format 1, and `{ format, headers }` from format 2
- * on, which adds job ids and retries. A relay of release 0.2.0 would drop unknown job options and ignore a new column,
- * but it refuses a row whose headers are not a list.
+ * on, which adds job ids and retries.
  */
 const FORMAT = 2;
 
@@ -60,13 +59,12 @@ export function rowValues(
     base64(header.value),
     ...(at < (untraced?.headers ?? headers).length ? [] : [TRACE]),
   ]);
-  const fitsFirstFormat = job === undefined || (job.jobId === "" && !hasJobFeatures(job));
   return [
     topic,
     partition?.toString() ?? null,
     base64(key),
     base64(value),
-    asciiJson(fitsFirstFormat ? list : { format: FORMAT, headers: list }),
+    asciiJson({ format: FORMAT, headers: list }),
     job === undefined ? null : asciiJson(job),
     String(timestampMs),
   ];

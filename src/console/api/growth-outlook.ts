@@ -19,7 +19,6 @@ import type { GrowthOutlook } from "./messages.ts";
 const GROUPS_MAX = 100;
 const CONNECTIONS_MAX = 1_000;
 const NAMES_MAX = 5;
-/** Releases before 0.4.0 have no version in their user agent. */
 const ORDERLY_READER = /^quiremq\//;
 
 /** Never fails: what the caller may not see, or a broker does not report, is listed as unknown. */
@@ -173,7 +172,7 @@ function unorderedClients(
     ...lines(
       (protocol) =>
         protocol === "grpc"
-          ? "Producers that name partitions, or whose client is older than 0.4.0"
+          ? "Producers that name partitions"
           : `Producers that choose partitions themselves (${protocol})`,
       writers,
     ),
@@ -181,10 +180,7 @@ function unorderedClients(
       () => "Kafka consumers without a group",
       readers.filter(({ protocol }) => protocol === "kafka"),
     ),
-    ...lines(
-      () => "Readers without a group whose client is older than 0.4.0, or is not Quire's",
-      readers.filter(isUnorderlyGrpc),
-    ),
+    ...lines(() => "Readers without a group whose client is not Quire's", readers.filter(isUnorderlyGrpc)),
   ];
 }
 

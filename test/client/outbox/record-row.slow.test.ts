@@ -145,6 +145,18 @@ for (const [what, config] of Object.entries(DRIVERS)) {
   });
 }
 
+test("a row of the first format is delivered", { skip }, async (context) => {
+  const scene = await create(context);
+  await scene.write([1]);
+  await pool.query(`UPDATE ${scene.name} SET headers = '[["shop", "bm9ydGg="]]'`);
+
+  await scene.relay();
+  await scene.untilPending(0);
+
+  const records = await Array.fromAsync(scene.topic.read({ to: "latest" }), ({ value, headers }) => [value, headers]);
+  assert.deepEqual(records, [[1, [{ key: "shop", value: Buffer.from("north") }]]]);
+});
+
 test("a row of a later format is undeliverable, because its options may be unknown", { skip }, async (context) => {
   const scene = await create(context);
   await scene.write([1]);

@@ -1,7 +1,7 @@
 import { Slots } from "../../../base/algorithms/slots.ts";
 import { encodeListeners, PROTOCOL_NAME } from "../../../base/cluster/listener-addresses.ts";
 import { QuireError } from "../../../base/errors.ts";
-import { FEATURE_LEVEL_MIN, NEWEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.ts";
+import { FEATURE_LEVEL_MIN, NEWEST_FEATURE_LEVEL } from "../../../base/feature-level.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import { limits } from "../../../base/limits.ts";
 import type { Sliced } from "../../../base/scheduler/sliced.ts";

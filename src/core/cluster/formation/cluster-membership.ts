@@ -1,5 +1,5 @@
 import { QuireError } from "../../../base/errors.ts";
-import { NEWEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../base/feature-level.ts";
 import type { NodeId, ReplicaId } from "../../../base/ids.ts";
 import { limits } from "../../../base/limits.ts";
 import { majority } from "../../../base/topics/quorum-settings.ts";

@@ -1,5 +1,5 @@
 import { QuireError } from "../../../base/errors.ts";
-import { FIRST_FEATURE_LEVEL, NEWEST_FEATURE_LEVEL, supports } from "../../../base/feature-level.ts";
+import { FIRST_FEATURE_LEVEL, NEWEST_FEATURE_LEVEL } from "../../../base/feature-level.ts";
 import type { FoundingRecord } from "../formation/cluster-membership.ts";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.ts";
 
