@@ -105,15 +105,14 @@ function homeFolder(): string {
 }
 
 async function readDocument(path: string): Promise<Document> {
-  const { parseYaml, readSmallFile, YamlLimitError } = await import("../../server/config/yaml-file.ts");
+  const { parseYaml, readYamlText, YamlLimitError } = await import("../../server/config/yaml-file.ts");
   let document: Document;
   try {
-    document = parseYaml(readSmallFile(path).toString(), { logLevel: "error" });
+    document = parseYaml(readYamlText(path), { logLevel: "error" });
   } catch (thrown) {
-    throw problem(
-      path,
-      thrown instanceof YamlLimitError ? thrown.message : `cannot be read (${(thrown as NodeJS.ErrnoException).code})`,
-    );
+    const { code, message } = thrown as NodeJS.ErrnoException;
+    if (thrown instanceof YamlLimitError) throw problem(path, message);
+    throw problem(path, code === undefined ? `cannot be read: ${message}` : `cannot be read (${code})`);
   }
   const [error] = document.errors;
   // The message of the parser quotes the line, which may hold the token.

@@ -43,10 +43,16 @@ async function askHidden(questions: readonly string[]): Promise<string[]> {
 }
 
 async function firstLine(): Promise<string> {
-  let text = "";
-  for await (const chunk of process.stdin.setEncoding("utf8")) {
-    text += chunk;
-    if (text.includes("\n") || text.length > accessLimits.passwordBytes) break;
+  const { fileText } = await import("../../base/text/file-text.ts");
+  let bytes = Buffer.alloc(0);
+  for await (const chunk of process.stdin) {
+    bytes = Buffer.concat([bytes, chunk]);
+    // UTF-16 needs up to twice the bytes of UTF-8.
+    if (bytes.includes("\n") || bytes.length > 2 * accessLimits.passwordBytes) break;
   }
-  return text.replace(/^\uFEFF/, "").split(/\r?\n/, 1)[0] ?? "";
+  try {
+    return fileText(bytes).split(/\r?\n/, 1)[0] ?? "";
+  } catch (thrown) {
+    throw new QuireError("INVALID_FIELD", `cannot read the password: ${(thrown as Error).message}`);
+  }
 }

@@ -10,6 +10,7 @@ import { command } from "../command-line/command.ts";
 import { ExitCode } from "../command-line/exit-codes.ts";
 import { interruption } from "../command-line/signals.ts";
 import { readInput } from "../documents/read-input.ts";
+import { encodingNamed } from "../lines/decode-text.ts";
 import { LineSender, type LineSenderOptions } from "../lines/line-sender.ts";
 import type { LineFormat } from "../lines/parse-line.ts";
 import { connectionOptions, withQuire } from "../options/connection.ts";
@@ -36,7 +37,7 @@ export const produceCommand = command({
       type: "string",
       requiresArg: true,
       describe:
-        "Encoding of a text without a byte-order mark, such as windows-1252. Default: UTF-16 or UTF-8, detected. " +
+        "Encoding of a text without a byte-order mark, such as windows-1252. Default: utf-8. " +
         "binary: send bytes unchanged",
     },
     "key-field": {
@@ -98,7 +99,7 @@ export const produceCommand = command({
   ],
   async run(args) {
     const format = lineFormat(args["key-field"], args["key-separator"], args.records, args.tombstone);
-    const encoding = args.encoding === undefined ? undefined : await inputEncoding(args.encoding, format);
+    const encoding = args.encoding === undefined ? undefined : inputEncoding(args.encoding, format);
     const shared = {
       ...ifGiven("partition", args.partition),
       ...ifGiven("priority", priorityOf(args.priority)),
@@ -208,8 +209,8 @@ function lineFormat(
 }
 
 /** @throws QuireError INVALID_FIELD */
-async function inputEncoding(name: string, format: LineFormat): Promise<string> {
-  if (name.toLowerCase() !== "binary") return (await import("../../server/config/decoder.ts")).encodingNamed(name);
+function inputEncoding(name: string, format: LineFormat): string {
+  if (name.toLowerCase() !== "binary") return encodingNamed(name);
   if (format.kind === "field" || format.kind === "record") {
     throw new QuireError("INVALID_FIELD", "the lines are JSON, which is text; leave out --encoding binary");
   }

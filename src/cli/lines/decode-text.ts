@@ -1,13 +1,11 @@
+// Node's own `TextDecoder` departs from the standard for thousands of characters in Big5, EUC-KR and Shift JIS.
+import { getBOMEncoding, TextDecoder } from "@exodus/bytes/encoding.js";
 import { QuireError } from "../../base/errors.ts";
-import { zeroedBuffer } from "../../base/own-buffer.ts";
-import { markedUnicode, unmarkedUnicode } from "../../server/config/unicode.ts";
 
-/** After this many bytes, the encoding is detected even if the first line has not ended. */
+/** After this many bytes, decoding begins even if the first line has not ended. */
 const START_BYTES_MAX = 64 * 1024;
 const NEWLINE = 10;
-/** U+FFFD in UTF-8, which a decoder writes in place of invalid bytes. */
-const REPLACEMENT = Buffer.from("\uFFFD");
-const INVALID_UTF8 = zeroedBuffer(REPLACEMENT.length).fill(0xff);
+const INVALID_UTF8 = 0xff;
 
 /** Common formats of files that are not text: the first bytes of such a file, and the remedy. */
 const NOT_TEXT: readonly (readonly [start: Buffer, remedy: string])[] = [
@@ -29,11 +27,24 @@ export interface DecodedText {
   readonly chunks: AsyncIterable<Buffer>;
 }
 
+/** Returns the encoding that has this label in the WHATWG Encoding Standard. @throws QuireError INVALID_FIELD */
+export function encodingNamed(label: string): string {
+  try {
+    return new TextDecoder(label).encoding;
+  } catch {
+    throw new QuireError(
+      "INVALID_FIELD",
+      `--encoding ${label} is unknown; use binary, or a text encoding such as utf-8, utf-16le, windows-1252 ` +
+        "(Western Europe), windows-1251 (Cyrillic), shift_jis or gb18030. Convert others first, such as with iconv",
+    );
+  }
+}
+
 /**
  * Converts a text to UTF-8. The encoding of the text is that of its byte-order mark, otherwise `stated`, otherwise
- * UTF-16 if the text looks like UTF-16, otherwise UTF-8. A text in UTF-8 is not changed.
+ * UTF-8. A text in UTF-8 is not changed.
  *
- * @throws QuireError INVALID_FIELD for a known kind of file that is not text
+ * @throws QuireError INVALID_FIELD if the input does not begin like a text
  */
 export async function decodeText(
   input: AsyncIterable<Buffer | string>,
@@ -47,7 +58,14 @@ export async function decodeText(
       "INVALID_FIELD",
       `the input is not text but ${known[1]}; --encoding binary sends its bytes unchanged`,
     );
-  const encoding = markedUnicode(start) ?? stated ?? unmarkedUnicode(start);
+  const encoding = getBOMEncoding(start) ?? stated ?? "utf-8";
+  // UTF-16 without a mark can be valid UTF-8. Its first line end has a zero byte.
+  if (/^[^\n]*\n?\0/.test(new TextDecoder(encoding).decode(start)))
+    throw new QuireError(
+      "INVALID_FIELD",
+      `the input is not ${encoding} text, because it has zero bytes; no line was sent. Save it as UTF-8, ` +
+        "name the encoding, such as --encoding utf-16le, or send bytes unchanged with --encoding binary",
+    );
   const all = joined(start, chunks);
   return { encoding, chunks: encoding === "utf-8" ? all : decoded(all, encoding) };
 }
@@ -77,16 +95,17 @@ async function* joined(start: Buffer, rest: AsyncIterable<Buffer>): AsyncGenerat
 }
 
 async function* decoded(chunks: AsyncIterable<Buffer>, encoding: string): AsyncGenerator<Buffer> {
-  // Loaded only for encodings other than UTF-8, because `iconv-lite` takes time to load.
-  const { decoderOf } = await import("../../server/config/decoder.ts");
-  const decoder = decoderOf(encoding);
-  for await (const chunk of chunks) yield withInvalidUtf8(decoder.write(chunk));
-  yield withInvalidUtf8(decoder.end());
+  const decoder = new TextDecoder(encoding);
+  // The standard maps the unassigned bytes of code pages to control codes. They mean that the encoding is another one.
+  const invalid = encoding.startsWith("utf-16") ? /\uFFFD/ : /[\uFFFD\x80-\x9f]/;
+  for await (const chunk of chunks) yield toUtf8(decoder.decode(chunk, { stream: true }), invalid);
+  yield toUtf8(decoder.decode(), invalid);
 }
 
-function withInvalidUtf8(text: string): Buffer {
+/** Makes the first invalid character invalid UTF-8 too. Every reader stops there. */
+function toUtf8(text: string, invalid: RegExp): Buffer {
   const bytes = Buffer.from(text);
-  for (let at = bytes.indexOf(REPLACEMENT); at !== -1; at = bytes.indexOf(REPLACEMENT, at))
-    INVALID_UTF8.copy(bytes, at);
+  const at = text.search(invalid);
+  if (at !== -1) bytes[Buffer.byteLength(text.slice(0, at))] = INVALID_UTF8;
   return bytes;
 }

@@ -170,8 +170,9 @@ async function registryOf(http: Config["http"]): Promise<RegistryAddress | undef
   if (login !== undefined)
     refuse("http.schemaRegistry has a password, which `quire config` would show; use http.schemaRegistryLoginFile");
   if (file === "") return { url };
-  const text = await readFile(file, "utf8").catch(({ message }: Error) =>
-    refuse(`${file} cannot be read: ${message} (http.schemaRegistryLoginFile)`),
-  );
+  const { fileText } = await import("../../base/text/file-text.ts");
+  const text = await readFile(file)
+    .then(fileText)
+    .catch(({ message }: Error) => refuse(`${file} cannot be read: ${message} (http.schemaRegistryLoginFile)`));
   return { url, login: text.trim() };
 }

@@ -11,12 +11,6 @@ export async function readJsonFile(path: string, words: JsonFileWords): Promise<
   const text = await readTextFile(path, words);
   if (text.trim() === "") refuse(`${path} is empty; ${remedy}`);
   if (!/^\s*[[{]/.test(text)) refuse(`${path} is not JSON; ${remedy}`);
-  // A replaced character would silently change a name or a value.
-  const invalid = text.indexOf("\uFFFD");
-  if (invalid >= 0)
-    refuse(
-      `line ${lineAt(text, invalid)} of ${path} has a character that is not valid in UTF-8; save the file as UTF-8`,
-    );
   try {
     return JSON.parse(text);
   } catch (thrown) {

@@ -1,8 +1,7 @@
 import { createReadStream } from "node:fs";
 import { QuireError } from "../../base/errors.ts";
 import { MIB } from "../../base/limits.ts";
-import { decoderOf } from "../../server/config/decoder.ts";
-import { markedUnicode, unmarkedUnicode } from "../../server/config/unicode.ts";
+import { fileText } from "../../base/text/file-text.ts";
 
 const FILE_BYTES_MAX = 256 * MIB;
 
@@ -12,15 +11,14 @@ export interface FileWords {
   readonly sizeRemedy: string;
 }
 
-/**
- * Reads text in any Unicode encoding, because PowerShell redirects output as UTF-16. Invalid bytes become U+FFFD.
- *
- * @throws QuireError INVALID_FIELD
- */
-export async function readTextFile(path: string, words: FileWords): Promise<string> {
+/** @throws QuireError INVALID_FIELD */
+export async function readTextFile(path: string, words: FileWords, decode = fileText): Promise<string> {
   const bytes = await readBytes(path, words);
-  const decoder = decoderOf(markedUnicode(bytes) ?? unmarkedUnicode(bytes));
-  return (decoder.write(bytes) + decoder.end()).replace(/^\uFEFF/, "");
+  try {
+    return decode(bytes);
+  } catch (thrown) {
+    return refuse(`cannot read ${path}: ${(thrown as Error).message}`);
+  }
 }
 
 async function readBytes(path: string, { content, sizeRemedy }: FileWords): Promise<Buffer> {

@@ -1,7 +1,7 @@
 /** The arguments that the commands for schemas share, and the files that they name. */
-import { readFile } from "node:fs/promises";
 import { QuireError } from "../../base/errors.ts";
 import type { Compatibility, SchemaSource } from "../../client/index.ts";
+import { readTextFile } from "../options/read-text-file.ts";
 
 export const subjectArgument = {
   subject: { type: "string", demandOption: true, describe: "Name of the subject, usually that of the topic" },
@@ -30,14 +30,10 @@ export async function readSchemaFile(path: string, message: string | undefined):
   const isProtobuf = path.endsWith(".proto");
   if (!isProtobuf && message !== undefined)
     throw new QuireError("INVALID_FIELD", `--message is for .proto files, and ${path} is none; leave it out`);
-  const text = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
-    throw new QuireError(
-      "INVALID_FIELD",
-      `cannot read ${path} (${error.code}); give the path of a JSON Schema or a .proto file`,
-    );
+  const definition = await readTextFile(path, {
+    content: "a JSON Schema or a Protobuf schema",
+    sizeRemedy: "check the path",
   });
-  // Editors on Windows write a byte order mark.
-  const definition = text.replace(/^\uFEFF/, "");
   if (!isProtobuf && isSample(definition))
     throw new QuireError(
       "INVALID_FIELD",

@@ -2,12 +2,10 @@ import { type Document, isPair, visit } from "yaml";
 import { QuireError } from "../../base/errors.ts";
 import { abridged } from "../../base/shown.ts";
 import { numberAmbiguity } from "../../base/text/parse-units.ts";
-import { decoderOf } from "./decoder.ts";
-import { markedUnicode, unmarkedUnicode } from "./unicode.ts";
-import { parseYaml, readSmallFile, YamlLimitError } from "./yaml-file.ts";
+import { parseYaml, readYamlText, YamlLimitError } from "./yaml-file.ts";
 
 /**
- * Reads a settings file in YAML or JSON. The text can have any Unicode encoding, but UTF-32 needs a byte-order mark.
+ * Reads a settings file in YAML or JSON.
  *
  * @throws QuireError INVALID_SETTING if the file cannot be read or parsed, or if it is empty. An empty file has
  *   probably been truncated.
@@ -15,7 +13,7 @@ import { parseYaml, readSmallFile, YamlLimitError } from "./yaml-file.ts";
 export function readSettingsFile(name: string): { name: string; content: unknown } {
   try {
     // The parser does not treat no-break spaces as spaces, and text that was copied from a web page can contain them.
-    const text = unicodeText(readSmallFile(name)).replaceAll("\u00A0", " ");
+    const text = readYamlText(name).replaceAll("\u00A0", " ");
     const document = parseYaml(text, { prettyErrors: true, intAsBigInt: true });
     const [error] = document.errors;
     const [warning] = document.warnings;
@@ -54,16 +52,4 @@ function keepAmbiguousNumbers(document: Document): void {
 function keepDigits(_key: unknown, value: unknown): unknown {
   if (typeof value !== "bigint") return value;
   return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
-}
-
-/** Decodes text in any Unicode encoding, with any line ends. @throws Error that names the first invalid line */
-export function unicodeText(bytes: Buffer): string {
-  const encoding = markedUnicode(bytes) ?? unmarkedUnicode(bytes);
-  const decoder = decoderOf(encoding);
-  // The parser does not accept `\r` alone as a line end, so a comment in the first line would hide the rest of the
-  // file.
-  const text = (decoder.write(bytes) + decoder.end()).replace(/\r\n?/g, "\n");
-  const invalid = text.split("\n").findIndex((line) => line.includes("\uFFFD"));
-  if (invalid !== -1) throw new Error(`line ${invalid + 1} is not text in ${encoding}; save the file as UTF-8`);
-  return text;
 }

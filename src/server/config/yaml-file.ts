@@ -8,6 +8,7 @@ import { type Document, type DocumentOptions, Lexer, type ParseOptions, Parser, 
 import { KIB } from "../../base/limits.ts";
 import { zeroedBuffer } from "../../base/own-buffer.ts";
 import { formatBytes } from "../../base/text/exact-units.ts";
+import { fileText } from "../../base/text/file-text.ts";
 
 const FILE_BYTES_MAX = 256 * KIB;
 const DEPTH_MAX = 20;
@@ -34,6 +35,15 @@ export function readSmallFile(path: string, bytesMax = FILE_BYTES_MAX): Buffer {
   }
   throw new YamlLimitError(`is larger than the limit of ${formatBytes(bytesMax)}; check that it is the right file`);
 }
+
+/**
+ * Returns a text with `\n` as its line end. The parser does not accept `\r` alone, so a comment in the first line would
+ * hide the rest of the file.
+ *
+ * @throws YamlLimitError, NotTextError, or the error of the file system
+ */
+export const readYamlText = (path: string, bytesMax?: number): string =>
+  fileText(readSmallFile(path, bytesMax)).replace(/\r\n?/g, "\n");
 
 /** Mistakes of syntax are in `errors` of the result. @throws YamlLimitError */
 export function parseYaml(text: string, options: ParseOptions & DocumentOptions): Document {

@@ -3,8 +3,7 @@
 import { QuireError, type Reason } from "../../base/errors.ts";
 import { MIB } from "../../base/limits.ts";
 import { printable } from "../../base/text/printable.ts";
-import { unicodeText } from "../../server/config/read-file.ts";
-import { readSmallFile, YamlLimitError } from "../../server/config/yaml-file.ts";
+import { readYamlText, YamlLimitError } from "../../server/config/yaml-file.ts";
 import type { StateKind } from "../state-kinds/state-kind.ts";
 import { collecting, flag, itemsOf, list, text, unknownName } from "./format/shapes.ts";
 import { LineError, type Problem, type Tree, yamlTree } from "./format/yaml-tree.ts";
@@ -48,7 +47,7 @@ export function readClusterFile(path: string, kinds: readonly StateKind[]): Clus
   if (path === "") throw new QuireError("INVALID_FIELD", "give the path of a cluster file, or /dev/stdin for a pipe");
   let content: string;
   try {
-    content = unicodeText(readSmallFile(path, FILE_BYTES_MAX));
+    content = readYamlText(path, FILE_BYTES_MAX);
   } catch (thrown) {
     throw new QuireError(
       "INVALID_FIELD",

@@ -2,10 +2,8 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import iconv from "iconv-lite";
-import { decodeText } from "../../../src/cli/lines/decode-text.ts";
+import { decodeText, encodingNamed } from "../../../src/cli/lines/decode-text.ts";
 import { binaryLines, decodedLines } from "../../../src/cli/lines/split-lines.ts";
-import { encodingNamed } from "../../../src/server/config/decoder.ts";
 import * as fc from "../../support/fast-check.ts";
 
 async function* textLines(input: AsyncIterable<Buffer | string>, stated?: string, bytesMax?: number) {
@@ -50,33 +48,36 @@ test("a line that is too long is refused, and costs bounded memory", async () =>
   );
 });
 
-const TEXT = ["id:Müller", "Ærø € 5", "", "last"];
-const encodings: readonly (readonly [name: string, addBOM: boolean, stated?: string])[] = [
-  ["utf-8", true],
-  ["utf-16le", true],
-  ["utf-16be", true],
-  ["utf-32le", true],
-  ["utf-32be", true],
-  ["utf-16le", false],
-  ["utf-16be", false],
-  ["utf-16be", false, "UTF16BE"],
-  ["windows-1252", false, "Windows-1252"],
-  ["windows-1252", false, "latin1"],
-  ["cp850", false, "cp850"],
+const utf16 = (text: string): Buffer => Buffer.from(text, "utf16le");
+const latin1 = (text: string): Buffer => Buffer.from(text, "latin1");
+
+const TEXT = "id:Müller\r\nÆrø € 5\r\n\r\nlast\r\n";
+const encoded: readonly (readonly [name: string, bytes: Buffer, stated?: string])[] = [
+  ["UTF-8 with a byte-order mark", Buffer.from(`\uFEFF${TEXT}`)],
+  ["UTF-16LE with a byte-order mark", utf16(`\uFEFF${TEXT}`)],
+  ["UTF-16BE with a byte-order mark", utf16(`\uFEFF${TEXT}`).swap16()],
+  ["UTF-16LE with a byte-order mark, stated as another encoding,", utf16(`\uFEFF${TEXT}`), "windows-1252"],
+  ["UTF-16BE, stated,", utf16(TEXT).swap16(), "UTF-16BE"],
+  ["windows-1252, stated,", latin1(TEXT.replace("€", "\x80")), "Windows-1252"],
+  ["windows-1252, stated as latin1,", latin1(TEXT.replace("€", "\x80")), "latin1"],
 ];
-for (const [name, addBOM, stated] of encodings) {
-  test(`a text in ${name}${addBOM ? " with a byte-order mark" : ""}${stated === undefined ? "" : `, stated as ${stated},`} has the same lines`, async () => {
-    const text = name === "cp850" ? TEXT.map((line) => line.replace("€", "Ç")) : TEXT;
-    const bytes = iconv.encode(`${text.join("\r\n")}\r\n`, name, { addBOM });
+for (const [name, bytes, stated] of encoded) {
+  test(`a text in ${name} has the same lines`, async () => {
     const encoding = stated === undefined ? undefined : encodingNamed(stated);
     await fc.assert(
       fc.property(fc.array(fc.nat(bytes.length)), async (cuts) =>
-        assert.deepEqual(await collect(cut(bytes, cuts), encoding), text),
+        assert.deepEqual(await collect(cut(bytes, cuts), encoding), ["id:Müller", "Ærø € 5", "", "last"]),
       ),
       { numRuns: 20 },
     );
   });
 }
+
+test("Asian encodings have the characters that Windows adds, and an unknown encoding is refused", async () => {
+  assert.deepEqual(await collect([latin1("\x8c"), latin1("\x63\n")], encodingNamed("euc-kr")), ["똠"]);
+  assert.deepEqual(await collect([latin1("\x87\x40\n")], encodingNamed("shift_jis")), ["①"]);
+  for (const name of ["cp850", "hex", ""]) assert.throws(() => encodingNamed(name), /is unknown; use binary/);
+});
 
 test("the lines before the first invalid one are returned, and the error names the remedy", async () => {
   const found: string[] = [];
@@ -84,17 +85,14 @@ test("the lines before the first invalid one are returned, and the error names t
     for await (const group of textLines(Readable.from([bytes]), encoding)) found.push(...group.map(String));
   };
   await assert.rejects(
-    reading(iconv.encode("one\nMüller\nthree\n", "windows-1252")),
+    reading(latin1("one\nMüller\nthree\n")),
     /^QuireError: line 2 is not utf-8 text after "M"; only line 1 was sent\..*--encoding windows-1252.*--encoding binary/,
   );
   await assert.rejects(
     reading(Buffer.from([0x61, 0x0a, 0x81, 0x0a]), "windows-1252"),
     /line 2 is not windows-1252 text/,
   );
-  await assert.rejects(
-    reading(iconv.encode("one\ntwo\n", "utf-16le", { addBOM: true }).subarray(0, -1)),
-    /line 2 is not utf-16le text after "two"/,
-  );
+  await assert.rejects(reading(utf16("\uFEFFone\ntwo\n").subarray(0, -1)), /line 2 is not utf-16le text after "two"/);
   assert.deepEqual(found, ["one", "a", "one"]);
 });
 
@@ -103,9 +101,11 @@ test("compressed files and workbooks are refused, and the error names the kind o
   await assert.rejects(collect(["PK\u0003\u0004"]), /a workbook of a spreadsheet/);
 });
 
-test("a text in UTF-8 that contains zero bytes is not taken for UTF-16", async () => {
-  assert.deepEqual(await collect(["a\0\n"]), ["a\0"]);
-  assert.deepEqual(await collect(["one\0two\0three\nfour\0\n"]), ["one\0two\0three", "four\0"]);
+test("UTF-16 without a byte-order mark and UTF-32 are refused, but a later line may have a zero byte", async () => {
+  const utf32 = utf16("\uFEFF\0a\0\n\0");
+  for (const bytes of [utf16("a\n"), utf16("a\n").swap16(), utf16("да\n"), utf32])
+    await assert.rejects(collect([bytes]), /has zero bytes; no line was sent.*--encoding utf-16le/);
+  assert.deepEqual(await collect(["one\ntwo\0three\n"]), ["one", "two\0three"]);
 });
 
 test("byte-order marks of joined files are removed, and in a text without newlines, carriage returns end lines", async () => {

@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import iconv from "iconv-lite";
 import { QuireError } from "../../../src/base/errors.ts";
 import { limits, MIB } from "../../../src/base/limits.ts";
 import { formatBytes, formatDuration } from "../../../src/base/text/exact-units.ts";
@@ -263,24 +262,24 @@ test("a settings file is YAML or JSON, and an unreadable one is refused with one
   }
 });
 
-test("a settings file may have any Unicode encoding and any line ends, and no other encoding", (t) => {
+test("a settings file is UTF-8 or marked UTF-16, with any line ends", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-config-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const path = join(folder, "quire.yaml");
   const text = "# Köln\nrack: Köln\nproduce:\n\u00A0 recordBytesMax: 64KiB\n";
-  for (const encoding of ["utf-8", "utf-16le", "utf-16be", "utf-32le"]) {
-    for (const [addBOM, end] of [
-      [true, "\n"],
-      [encoding === "utf-32le", "\r\n"],
-      [true, "\r"],
-    ] as const) {
-      writeFileSync(path, iconv.encode(text.replaceAll("\n", end), encoding, { addBOM }));
+  for (const end of ["\n", "\r\n", "\r"]) {
+    const marked = `\uFEFF${text.replaceAll("\n", end)}`;
+    const utf16 = Buffer.from(marked, "utf16le");
+    for (const bytes of [marked.slice(1), marked, utf16, Buffer.from(utf16).swap16()]) {
+      writeFileSync(path, bytes);
       const { config } = resolve({ file: readSettingsFile(path) });
       assert.deepEqual([config.rack, config.produce.recordBytesMax], ["Köln", 65_536]);
     }
   }
-  writeFileSync(path, iconv.encode(text, "windows-1252"));
-  assert.throws(() => readSettingsFile(path), /line 1 is not text in utf-8; save the file as UTF-8/);
+  for (const bytes of [Buffer.from(text, "latin1"), Buffer.from("rack: a\n", "utf16le")]) {
+    writeFileSync(path, bytes);
+    assert.throws(() => readSettingsFile(path), /line 1 is not text in UTF-8; save the file as UTF-8/);
+  }
 });
 
 test("a long number in a settings file keeps its digits", (t) => {

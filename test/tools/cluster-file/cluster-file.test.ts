@@ -22,13 +22,13 @@ test("null is no text, unless it is in quotes", () => {
   assert.deepEqual(read('topics: [{ name: "null" }]'), [{ name: "null" }]);
 });
 
-test("a file means the same in any Unicode encoding, with any line ends, and with anchors", (t) => {
+test("a file means the same in UTF-8 and UTF-16, with any line ends, and with anchors", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-test-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const text =
     "# ü\nx-a: &a { retentionMs: 1.5 h, partitions: 2 }\nx-b: &b { <<: *a }\ntopics:\n  - name: t\n    partitions: 1,000\n    <<: *b\n";
   const [crlf, path] = [`\ufeff${text.replaceAll("\n", "\r\n")}`, join(folder, "f")];
-  const wide = [Buffer.from(crlf, "utf16le"), Buffer.from(crlf, "utf16le").swap16(), Buffer.from(text, "utf16le")];
+  const wide = [Buffer.from(crlf, "utf16le"), Buffer.from(crlf, "utf16le").swap16()];
   for (const bytes of [text, crlf, text.replaceAll("\n", "\r"), text.replaceAll("  ", "\u00a0\u00a0"), ...wide]) {
     writeFileSync(path, bytes);
     assert.deepEqual(entriesOf(readClusterFile(path, stateKinds)), [

@@ -11,6 +11,7 @@ import {
 } from "../../../base/access/provider-requests.ts";
 import type { Clock, Logger } from "../../../base/ports.ts";
 import { systemClock } from "../../../base/system-ports.ts";
+import { fileText } from "../../../base/text/file-text.ts";
 import type { OpenIdSettings } from "../../console-security.ts";
 import { HttpError } from "../api-error.ts";
 import { type Tokens, tokensOf, withDefaults } from "./token-answer.ts";
@@ -165,7 +166,7 @@ export class OpenIdProvider {
   async #clientSecret(): Promise<string> {
     const { clientSecretFile } = this.#settings;
     try {
-      return clientSecretFile === "" ? "" : (await readFile(clientSecretFile, "utf8")).trim();
+      return clientSecretFile === "" ? "" : fileText(await readFile(clientSecretFile)).trim();
     } catch (cause) {
       throw new Error("the broker cannot read the client secret", { cause });
     }

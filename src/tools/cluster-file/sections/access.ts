@@ -12,8 +12,8 @@ import {
 import { type AccessRule, allows, OPERATIONS, principalsOf, RESOURCES } from "../../../base/access/access.ts";
 import { holderOf } from "../../../base/access/principals.ts";
 import { ifGiven } from "../../../base/if-given.ts";
+import { fileText, NotTextError } from "../../../base/text/file-text.ts";
 import { plaintextError } from "../../../client/options/security-options.ts";
-import { unicodeText } from "../../../server/config/read-file.ts";
 import { readSmallFile } from "../../../server/config/yaml-file.ts";
 import { inlineYaml } from "../format/inline-yaml.ts";
 import {
@@ -108,8 +108,9 @@ function passwordOf({ passwordEnv, passwordFile }: User, { environment, folder }
   else if (passwordFile === undefined) return undefined;
   else {
     try {
-      password = unicodeText(readSmallFile(resolve(folder, passwordFile)));
+      password = fileText(readSmallFile(resolve(folder, passwordFile)));
     } catch (thrown) {
+      if (thrown instanceof NotTextError) refuseSetting("passwordFile", `cannot be read: ${thrown.message}`);
       refuseSetting(
         "passwordFile",
         `cannot be read (${(thrown as NodeJS.ErrnoException).code ?? "no short text"}); ` +

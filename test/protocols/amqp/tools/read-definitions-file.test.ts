@@ -19,7 +19,7 @@ const TEXT = '{\r\n"queues": [{"name": "größe"}]\r\n}\r\n';
 test("definitions are read as editors and PowerShell save them", async (t) => {
   const read = reader(t);
   const utf16 = (text: string): Buffer => Buffer.from(text, "utf16le");
-  for (const content of [TEXT, `\uFEFF${TEXT}`, utf16(`\uFEFF${TEXT}`), utf16(TEXT), utf16(`\uFEFF${TEXT}`).swap16()]) {
+  for (const content of [TEXT, `\uFEFF${TEXT}`, utf16(`\uFEFF${TEXT}`), utf16(`\uFEFF${TEXT}`).swap16()]) {
     assert.deepEqual(await read(content), { queues: [{ name: "größe" }] });
   }
 });
@@ -31,7 +31,7 @@ test("a file that cannot be read is refused with its problem, and without its te
     ["<html>", /is not JSON/],
     [TEXT.slice(0, 20), /ends too early/],
     ['{\n"password": "secret",\n}', /^(?!.*secret).*not valid JSON in line 3/],
-    [Buffer.from(TEXT, "latin1"), /line 2 of .* not valid in UTF-8/],
+    [Buffer.from(TEXT, "latin1"), /line 2 is not text in UTF-8/],
   ];
   for (const [content, message] of cases) await assert.rejects(read(content), { reason: "INVALID_FIELD", message });
 });

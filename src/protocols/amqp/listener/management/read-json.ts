@@ -9,10 +9,10 @@ export function readJson(body: Buffer, valuesMax: number): Record<string, unknow
     throw new HttpProblem(413, `the body has more than ${valuesMax} values, which is the limit`);
   let json: unknown;
   try {
-    json = body.length === 0 ? {} : (JSON.parse(body.toString()) ?? {});
+    json = body.length === 0 ? {} : (JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(body)) ?? {});
   } catch {
     // The parser's message would quote the body, which may contain a password.
-    throw badRequest("the body is not JSON");
+    throw badRequest("the body is not JSON in UTF-8");
   }
   if (!isJsonObject(json)) throw badRequest("the body is not a JSON object");
   return json;

@@ -1,6 +1,7 @@
 /** The command `quire mqtt import`, for the users and rules of a Mosquitto. */
 import { isStoredName, STORED_NAMES } from "../../../../base/access/access-names.ts";
 import { QuireError } from "../../../../base/errors.ts";
+import { lossyFileText } from "../../../../base/text/file-text.ts";
 import { formatCount } from "../../../../base/text/format.ts";
 import { command } from "../../../../cli/command-line/command.ts";
 import { ExitCode } from "../../../../cli/command-line/exit-codes.ts";
@@ -18,7 +19,9 @@ const read = async <File>(
   content: string,
   parse: (text: string, path: string) => File,
 ): Promise<File | undefined> =>
-  path === undefined ? undefined : parse(await readTextFile(path, { content, sizeRemedy: "check the path" }), path);
+  path === undefined
+    ? undefined
+    : parse(await readTextFile(path, { content, sizeRemedy: "check the path" }, lossyFileText), path);
 
 export const mqttImportCommand = command({
   usage: "mqtt import",
