@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { unreachable } from "../../base/assert.ts";
 import { MIB } from "../../base/limits.ts";
 import { type Clock, type Logger, silentLogger } from "../../base/ports.ts";
+import type { Router } from "../../base/router.ts";
 import { systemClock, systemRandom } from "../../base/system-ports.ts";
 import { type ConnectOptions, connect, type Quire } from "../../client/index.ts";
 import { protocolRoutes } from "../../installed/console.ts";
@@ -27,7 +28,7 @@ import { queueRoutes } from "./queue-routes.ts";
 import { readRoutes } from "./read-routes.ts";
 import { recordRoutes } from "./record-routes.ts";
 import { readJsonBody } from "./request-body.ts";
-import { findRoute, type Route } from "./routes.ts";
+import { findRoute, type Route, routerOf } from "./routes.ts";
 import { scheduleRoutes } from "./schedule-routes.ts";
 import { schemaRoutes } from "./schema-routes.ts";
 import { searchRoute } from "./search/search-route.ts";
@@ -88,7 +89,7 @@ class ClusterConsoleApi implements ConsoleApi {
   readonly #v1: V1Api;
   readonly #reads = new SharedReads();
   readonly #memory = new RequestMemory();
-  readonly #routes: readonly Route[];
+  readonly #router: Router<Route>;
   /** Part of the key of a shared read, so that a list that is requested after a change shows it. */
   #changeCount = 0;
 
@@ -104,7 +105,7 @@ class ClusterConsoleApi implements ConsoleApi {
       onUnexpectedError: options.onUnexpectedError,
     });
     const decoder = options.registry && new RecordDecoder(options.registry, clock);
-    this.#routes = [
+    this.#router = routerOf([
       ...readRoutes({ playground: options.playground !== undefined, servedBy: options.servedBy }),
       searchRoute(clock, decoder),
       ...recordRoutes(clock, decoder),
@@ -119,7 +120,7 @@ class ClusterConsoleApi implements ConsoleApi {
       ...schemaRoutes,
       ...operationRoutes,
       ...(options.playground === undefined ? [] : playgroundRoutes(options.playground, clock)),
-    ];
+    ]);
   }
 
   async handle(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
@@ -176,7 +177,7 @@ class ClusterConsoleApi implements ConsoleApi {
 
   async #route(visitor: Visitor, request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
     const { route, values } = findRoute(
-      this.#routes,
+      this.#router,
       request.method ?? "GET",
       url.pathname.replace(/^\/api(?=\/)/, ""),
     );

@@ -1,4 +1,5 @@
 import type { ServerResponse } from "node:http";
+import { Router } from "../../base/router.ts";
 import type { Quire } from "../../client/index.ts";
 import { HttpError } from "./api-error.ts";
 import { Fields, refuseField } from "./fields.ts";
@@ -85,59 +86,44 @@ const NO_VALUES: PathValues = {
 };
 const isNumber = (name: string): boolean => typeof NO_VALUES[name as keyof PathValues] === "number";
 
-/** Splits a path into decoded segments. @throws HttpError 400 */
-function segmentsOf(path: string): string[] {
-  if (!path.includes("%")) return path.split("/");
-  return path.split("/").map((segment) => {
-    let decoded: string;
-    try {
-      decoded = decodeURIComponent(segment);
-    } catch {
-      throw new HttpError(400, `the path has the invalid encoding ${JSON.stringify(segment.slice(0, 100))}`);
-    }
-    if (decoded.includes("/"))
-      throw new HttpError(
-        400,
-        `${JSON.stringify(decoded.slice(0, 100))} in the path contains a slash; no name can have one`,
-      );
-    return decoded;
-  });
-}
-
-function match(pattern: readonly string[], segments: readonly string[]): PathValues | undefined {
-  if (pattern.length !== segments.length) return undefined;
-  const isMatch = pattern.every((part, at) => part.startsWith(":") || part === segments[at]);
-  if (!isMatch) return undefined;
-  const values: PathValues & Record<string, unknown> = { ...NO_VALUES };
-  for (const [at, part] of pattern.entries()) {
-    if (!part.startsWith(":")) continue;
-    const name = part.slice(1);
-    const text = segments[at] ?? "";
-    values[name] = isNumber(name) ? wholeNumber(name, text) : text;
-  }
-  return values;
-}
-
 const wholeNumber = (name: string, text: string): number => {
   const number = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
   return Number.isSafeInteger(number) ? number : refuseField(name, text, "use a whole number of 0 or more");
 };
 
+/** @throws HttpError 400 */
+function valuesOf(parameters: Readonly<Record<string, string>>): PathValues {
+  const values: PathValues & Record<string, unknown> = { ...NO_VALUES };
+  for (const [name, text] of Object.entries(parameters)) {
+    if (text.includes("/"))
+      throw new HttpError(
+        400,
+        `${JSON.stringify(text.slice(0, 100))} in the path contains a slash; no name can have one`,
+      );
+    values[name] = isNumber(name) ? wholeNumber(name, text) : text;
+  }
+  return values;
+}
+
+export function routerOf<Found extends Pick<Route, "path" | "kind">>(routes: readonly Found[]): Router<Found> {
+  const router = new Router<Found>();
+  for (const route of routes) router.add(route.kind.endsWith("change") ? "POST" : "GET", route.path, route);
+  return router;
+}
+
 /** Finds the route of a request. @throws HttpError 400, 404, 405 */
-export function findRoute<Found extends Pick<Route, "path" | "kind">>(
-  routes: readonly Found[],
+export function findRoute<Found>(
+  router: Router<Found>,
   method: string,
   path: string,
   missing = "the console has no such address",
 ): { readonly route: Found; readonly values: PathValues } {
-  const segments = segmentsOf(path);
-  let isOtherMethod = false;
-  for (const route of routes) {
-    const values = match(route.path.split("/"), segments);
-    if (values === undefined) continue;
-    if (method === (route.kind.endsWith("change") ? "POST" : "GET")) return { route, values };
-    isOtherMethod = true;
-  }
-  if (isOtherMethod) throw new HttpError(405, `this address does not accept ${method}`);
+  // A final slash usually means an unset variable, so the shorter path is not meant.
+  if (path.endsWith("/")) throw new HttpError(404, missing);
+  const match = router.find(method, path);
+  if (match.kind === "found") return { route: match.route, values: valuesOf(match.parameters) };
+  if (match.kind === "undecodable")
+    throw new HttpError(400, `the path has the invalid encoding ${JSON.stringify(match.segment.slice(0, 100))}`);
+  if (match.allowed.length > 0) throw new HttpError(405, `this address does not accept ${method}`);
   throw new HttpError(404, missing);
 }

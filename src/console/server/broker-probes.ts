@@ -4,7 +4,7 @@ import { gzipSync } from "node:zlib";
 import { systemClock } from "../../base/system-ports.ts";
 import type { MetricFamily } from "../../server/observe/metric-family.ts";
 import type { MetricsFormat } from "../../server/observe/metrics-text.ts";
-import { preferred } from "./accept.ts";
+import { acceptsEncoding, preferredType } from "./accept.ts";
 
 export interface BrokerState {
   /** Why the broker should get no requests. Undefined while `grpc.health.v1` reports SERVING. */
@@ -65,9 +65,8 @@ export function brokerProbes(broker: BrokerSource): Readonly<Record<string, Answ
     },
     async "/metrics"(request, response) {
       const isOpenMetrics =
-        preferred(request.headers.accept, ["text/plain", "application/openmetrics-text"]) ===
-        "application/openmetrics-text";
-      const isCompressed = preferred(request.headers["accept-encoding"], ["gzip"]) !== undefined;
+        preferredType(request, ["text/plain", "application/openmetrics-text"]) === "application/openmetrics-text";
+      const isCompressed = acceptsEncoding(request, "gzip");
       const answer = await metricsAs(isOpenMetrics ? "openmetrics" : "prometheus", isCompressed);
       if (answer === undefined) return sendText(response, NO_ANSWER);
       response.setHeader("Content-Type", answer.contentType);

@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import { gzipSync } from "node:zlib";
-import { preferred } from "./accept.ts";
+import { acceptsEncoding } from "./accept.ts";
 import { askLocal, type LocalRequest, localUrl } from "./ask-local.ts";
 import { type Answer, sendText } from "./broker-probes.ts";
 
@@ -68,7 +68,7 @@ export function machineProbes({ others, address, ca }: MachineProbesOptions): Re
       const text = await shared("metrics", () => scrape(request));
       if (text === "")
         return sendText(response, { status: 503, text: "this broker has not reported its metrics in time" });
-      const isCompressed = preferred(request.headers["accept-encoding"], ["gzip"]) !== undefined;
+      const isCompressed = acceptsEncoding(request, "gzip");
       response.setHeader("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
       response.setHeader("Vary", "Accept-Encoding");
       if (isCompressed) response.setHeader("Content-Encoding", "gzip");

@@ -10,6 +10,7 @@
 
 import type { IncomingHttpHeaders } from "node:http";
 import { isIP } from "node:net";
+import { parse as parseContentType } from "content-type";
 import { hostNameOf } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
 import type { HttpProblem } from "./http-problem.ts";
@@ -48,7 +49,7 @@ export function refusalOf(request: RequestHead, rules: RequestRules): HttpProble
     return undefined;
   }
   if (rules.readOnly && request.isForSession !== true) return refused("this console is read-only (http.readOnly)");
-  if (!isJson(headers["content-type"]))
+  if (parseContentType(headers["content-type"] ?? "").type !== "application/json")
     return refused("a request that changes something needs the header Content-Type: application/json");
   if (!isSameOrigin(headers.origin, headers.host ?? "") || (site !== undefined && site !== "same-origin")) {
     return refused(
@@ -79,8 +80,6 @@ export const refused = (message: string): HttpProblem => ({ status: 403, message
 
 const isKnown = (name: string, { hosts }: RequestRules): boolean =>
   name === "localhost" || isIP(name) !== 0 || (name !== "" && hosts.includes(name));
-
-const isJson = (contentType: string | undefined): boolean => /^application\/json\s*(;|$)/i.test(contentType ?? "");
 
 /**
  * Whether the origin has the host and port of the `Host` header. The scheme may differ, because a proxy may add HTTPS.

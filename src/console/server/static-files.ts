@@ -3,7 +3,8 @@ import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { extname, join } from "node:path";
-import { preferred } from "./accept.ts";
+import { fresh } from "fresh";
+import { acceptsEncoding, preferredType } from "./accept.ts";
 
 const TYPES: Readonly<Record<string, string>> = {
   ".html": "text/html; charset=utf-8",
@@ -42,7 +43,7 @@ export async function serveFile(
     (await serve(request, response, { file: join(folder, path), type, isAsset }))
   )
     return true;
-  const isRoute = !isAsset && (extname(path) === "" || request.headers.accept?.includes("text/html") === true);
+  const isRoute = !isAsset && (extname(path) === "" || preferredType(request, ["text/html"]) !== undefined);
   return (
     isRoute &&
     serve(request, response, { file: join(folder, "index.html"), type: TYPES[".html"] ?? "", isAsset: false })
@@ -61,14 +62,13 @@ async function serve(
   response: ServerResponse,
   { file, type, isAsset }: File,
 ): Promise<boolean> {
-  const found = await readBest(file, request.headers["accept-encoding"]);
+  const found = await readBest(file, request);
   if (found === undefined) return false;
   const etag = `"${createHash("sha256").update(found.bytes).digest("base64url").slice(0, 22)}"`;
   response.setHeader("Vary", "Accept-Encoding");
   response.setHeader("Cache-Control", isAsset ? "public, max-age=31536000, immutable" : "no-cache");
   response.setHeader("ETag", etag);
-  const known = request.headers["if-none-match"]?.split(",").map((tag) => tag.trim().replace(/^W\//, "")) ?? [];
-  if (known.includes(etag) || known.includes("*")) {
+  if (fresh(request.headers, response)) {
     response.writeHead(304).end();
     return true;
   }
@@ -81,10 +81,10 @@ async function serve(
 /** Reads the compressed copy that the client prefers, or the file itself. */
 async function readBest(
   file: string,
-  acceptEncoding: string | undefined,
+  request: IncomingMessage,
 ): Promise<{ readonly bytes: Buffer; readonly encoding?: keyof typeof COPIES } | undefined> {
   for (const encoding of ["br", "gzip"] as const) {
-    if (preferred(acceptEncoding, [encoding]) === undefined) continue;
+    if (!acceptsEncoding(request, encoding)) continue;
     const bytes = await read(`${file}${COPIES[encoding]}`);
     if (bytes !== undefined) return { bytes, encoding };
   }

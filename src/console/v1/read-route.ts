@@ -7,7 +7,7 @@ import type { FollowRequest, FollowResponse } from "../../wire/generated/message
 import type { Init } from "../../wire/messages/messages.ts";
 import { fetchService } from "../../wire/services.ts";
 import { fromGrpcError } from "../../wire/status.ts";
-import { preferred } from "../server/accept.ts";
+import { preferredType } from "../server/accept.ts";
 import { Cursor } from "./cursor.ts";
 import { errorJson } from "./errors.ts";
 import { RECORD_PROPERTIES, RECORD_REQUIRED, recordJson } from "./record-json.ts";
@@ -156,7 +156,7 @@ export function readRoute(clock: Clock): V1Route {
     async run(request) {
       const given = request.headers["last-event-id"]?.toString() || request.query.text("cursor");
       const cursor = given ? Cursor.parse(given) : new Cursor();
-      const wantsEvents = preferred(request.headers.accept, ["application/json", EVENTS]) === EVENTS;
+      const wantsEvents = preferredType(request, ["application/json", EVENTS]) === EVENTS;
       readers += 1;
       try {
         if (readers > READERS_MAX)

@@ -1,11 +1,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { MIB } from "../../base/limits.ts";
+import type { Router } from "../../base/router.ts";
 import { PlainCalls } from "../../client/connection/plain-calls.ts";
 import { QuireError } from "../../client/index.ts";
 import { errorAnswer, HttpError } from "../api/api-error.ts";
 import { Fields } from "../api/fields.ts";
 import { sendJson } from "../api/json-answer.ts";
-import { findRoute } from "../api/routes.ts";
+import { findRoute, routerOf } from "../api/routes.ts";
 import { Clients, type ClientsOptions } from "./clients.ts";
 import { sendError } from "./errors.ts";
 import { createRoutes, openApiOf } from "./openapi.ts";
@@ -25,6 +26,7 @@ export class V1Api {
   readonly #clients: Clients;
   readonly #bodies: Bodies;
   readonly #routes: readonly V1Route[];
+  readonly #router: Router<V1Route>;
   readonly #responses = new Set<ServerResponse>();
 
   constructor(options: V1ApiOptions) {
@@ -32,6 +34,7 @@ export class V1Api {
     this.#clients = new Clients(options);
     this.#bodies = new Bodies(options.clock);
     this.#routes = createRoutes(options.clock);
+    this.#router = routerOf(this.#routes);
   }
 
   /** Never rejects. */
@@ -70,7 +73,7 @@ export class V1Api {
   #run(request: IncomingMessage, response: ServerResponse, url: URL): Promise<object | undefined> {
     const { method = "GET", headers } = request;
     const missing = `there is no such route; ${DOCUMENT_PATH} lists them`;
-    const { route, values } = findRoute(this.#routes, method, url.pathname, missing);
+    const { route, values } = findRoute(this.#router, method, url.pathname, missing);
     const parameters = parametersIn(url, route);
     const signal = leftSignal(response);
     const checkRoom = (): void => this.#checkRoom(response);

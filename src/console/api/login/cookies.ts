@@ -4,6 +4,8 @@
  * tunnel.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { parseCookie, stringifySetCookie } from "cookie";
+import { ifGiven } from "../../../base/if-given.ts";
 import { isEncrypted } from "./browser-connection.ts";
 
 /** Browsers accept a cookie with this prefix only over HTTPS, and only from its own host. */
@@ -19,20 +21,23 @@ function cookie(stem: string, lifetimeSeconds?: number) {
     `${stem}${(/:\d{1,5}$/.exec(headers.host ?? "")?.[0] ?? "").replace(":", "-")}`;
   return {
     read(request: IncomingMessage): string | undefined {
-      const cookies = (request.headers.cookie ?? "").split(";").map((each) => each.trim());
-      const find = (name: string): string | undefined =>
-        cookies.find((each) => each.startsWith(`${name}=`))?.slice(name.length + 1);
-      return find(SECURE_PREFIX + nameOf(request)) ?? (usesHttps(request) ? undefined : find(nameOf(request)));
+      const cookies = parseCookie(request.headers.cookie ?? "");
+      return cookies[SECURE_PREFIX + nameOf(request)] ?? (usesHttps(request) ? undefined : cookies[nameOf(request)]);
     },
     /** Sets the cookie in the answer to a `POST`, or removes it. */
     write(request: IncomingMessage, response: ServerResponse, value: string | undefined): void {
       const isSecure = usesHttps(request);
       const seconds = value === undefined ? 0 : lifetimeSeconds;
-      const text = `${isSecure ? SECURE_PREFIX : ""}${nameOf(request)}=${value ?? ""}; Path=/; HttpOnly; SameSite=Strict`;
-      response.appendHeader(
-        "Set-Cookie",
-        `${text}${isSecure ? "; Secure" : ""}${seconds === undefined ? "" : `; Max-Age=${seconds}`}`,
-      );
+      const text = stringifySetCookie({
+        name: `${isSecure ? SECURE_PREFIX : ""}${nameOf(request)}`,
+        value: value ?? "",
+        path: "/",
+        httpOnly: true,
+        sameSite: "strict",
+        secure: isSecure,
+        ...ifGiven("maxAge", seconds),
+      });
+      response.appendHeader("Set-Cookie", text);
     },
   };
 }

@@ -42,11 +42,11 @@ test("a login behind a proxy begins at one broker, ends at another, and returns 
     ["redirect_uri", "scope", "response_type", "client_id"].map((name) => login.url.searchParams.get(name)),
     ["https://quire.example/login/callback", "openid email groups", "code", "console"],
   );
-  assert.match(login.setCookie, /^__Host-quire-login=.*; HttpOnly; SameSite=Strict; Secure; Max-Age=600$/);
+  assert.match(login.setCookie, /^__Host-quire-login=.*; Max-Age=600; Path=\/; HttpOnly; Secure; SameSite=Strict$/);
   const { json, headers } = await finish(login);
   const [removed = "", cookie = ""] = headers["set-cookie"] ?? [];
   assert.deepEqual(json, { location: "/topics?order=size" });
-  assert.match(removed, /^__Host-quire-login=;.*Max-Age=0$/);
+  assert.match(removed, /^__Host-quire-login=; Max-Age=0;/);
   assert.deepEqual((await send("/api/topics", { ...PROXIED, cookie })).json, { of: "oidc:cy" });
 });
 

@@ -50,7 +50,7 @@ test("the cookie is hidden from scripts and other sites, is secure with HTTPS, a
   const plain = await send("/api/login", { host: "broker:9601" }, ADA);
   assert.match(plain.setCookie, /^quire-session-9601=[0-9a-f]{64}; Path=\/; HttpOnly; SameSite=Strict$/);
   const proxied = await send("/api/login", { host: "broker", origin: "https://broker" }, ADA);
-  assert.match(proxied.setCookie, /^__Host-quire-session=[0-9a-f]{64}; Path=\/; HttpOnly; SameSite=Strict; Secure$/);
+  assert.match(proxied.setCookie, /^__Host-quire-session=[0-9a-f]{64}; Path=\/; HttpOnly; Secure; SameSite=Strict$/);
   const cookie = `${(await logIn(ADA, { host: "broker:9601" })).cookie}; ${(await logIn(BOB, { host: "broker:9602" })).cookie}`;
   const userAt = async (host: string): Promise<unknown> => (await send("/api/session", { host, cookie })).json.user;
   assert.deepEqual(
@@ -64,7 +64,7 @@ test("a logout ends the session and its client, and the log has its story withou
   await send("/api/login", {}, { ...ADA, password: "a wrong secret" });
   const ada = await logIn(ADA);
   await send("/api/topics/orders/delete", ada, {});
-  assert.match((await send("/api/logout", ada, {})).setCookie, /=; .*Max-Age=0$/);
+  assert.match((await send("/api/logout", ada, {})).setCookie, /=; Max-Age=0;/);
   assert.deepEqual([(await send("/api/topics", ada)).status, cluster.openClients], [401, 0]);
   const who = { user: "ada", address: "127.0.0.1" };
   assert.deepEqual(log, [

@@ -2,7 +2,7 @@ import { connectWith } from "../../../../src/client/connect.ts";
 import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.ts";
 import { type Quire, type Topic, text } from "../../../../src/client/index.ts";
 import type { ConnectOptions } from "../../../../src/client/options/connect-options.ts";
-import { findRoute, type Route } from "../../../../src/console/api/routes.ts";
+import { findRoute, type Route, routerOf } from "../../../../src/console/api/routes.ts";
 import type { ByteSocket } from "../../../../src/server/listener/socket-port.ts";
 import { timingOptions } from "../sim-client.ts";
 import type { RoleLife } from "../stage/stage.ts";
@@ -92,7 +92,7 @@ export class Visitor {
   /** Calls a route of the console with the user's client, as the console's server does after a login. */
   async console(routes: readonly Route[], request: string, body?: object): Promise<unknown> {
     const [path = "", search] = request.split("?");
-    const { route, values } = findRoute(routes, body === undefined ? "GET" : "POST", path);
+    const { route, values } = findRoute(routerOf(routes), body === undefined ? "GET" : "POST", path);
     if (route.kind !== "read" && route.kind !== "change") throw new Error(`${path} writes its own response`);
     const { signal } = new AbortController();
     return await route.run(await this.quire(), { ...values, query: new URLSearchParams(search), body, signal });

@@ -18,7 +18,7 @@ import { messageRoutes } from "./message-routes.ts";
 import { nodeRoutes } from "./node-routes.ts";
 import { queueRoutes } from "./queue-routes.ts";
 import { readJson } from "./read-json.ts";
-import { ALTER_CLUSTER, findRoute, type ManagedBroker, type Routes } from "./route.ts";
+import { ALTER_CLUSTER, findRoute, type ManagedBroker, type Routes, routerOf } from "./route.ts";
 import { topologyRoutes } from "./topology-routes.ts";
 import { userRoutes } from "./user-routes.ts";
 
@@ -73,6 +73,7 @@ export function createManagementListener(options: ManagementOptions): Listener {
 
 class ManagementApi {
   readonly #options: ManagementOptions;
+  readonly #router = routerOf(ROUTES);
   #running = 0;
 
   constructor(options: ManagementOptions) {
@@ -95,7 +96,7 @@ class ManagementApi {
     checkNotFromPage(headers);
     const user = await logIn(session.login, headers.authorization);
     if (session.login.isAnonymous) checkHost(headers, hosts);
-    const { name: route, handle, parameters, query } = findRoute(ROUTES, method, url);
+    const { name: route, handle, parameters, query } = findRoute(this.#router, method, url);
     for (const [name, value] of Object.entries(parameters))
       if (name !== "key") shortText(`the ${name} in the path`, value);
     const isImport = route.startsWith("POST definitions");

@@ -1,6 +1,7 @@
 /** The input of a route, and the matching of paths to routes. */
 
 import type { Permission } from "../../../../base/access/access.ts";
+import { Router } from "../../../../base/router.ts";
 import type { Lane } from "../../../../base/scheduler/scheduler.ts";
 import { shown } from "../../../../base/shown.ts";
 import type { ListenerPort } from "../../../../server/listener/listener.ts";
@@ -33,55 +34,40 @@ export interface ApiRequest extends ManagedBroker, TopologyCall {
   readonly body: Readonly<Record<string, unknown>>;
 }
 
-/**
- * By method and path, such as `GET queues/:vhost/:name`. The first match counts. A final `?` makes the last parameter
- * optional.
- */
+/** By method and path, such as `GET queues/:vhost/:name`. A final `?` makes the last parameter optional. */
 export type Routes = Readonly<Record<string, (request: ApiRequest) => Answer | Promise<Answer>>>;
 
-export interface FoundRoute {
+interface NamedRoute {
   readonly name: string;
   readonly handle: Routes[string];
+}
+
+export interface FoundRoute extends NamedRoute {
   readonly parameters: Readonly<Record<string, string>>;
   readonly query: URLSearchParams;
 }
 
-/** Does not resolve `.` and `..`, which are valid names. @throws HttpProblem */
-export function findRoute(routes: Routes, method: string, url: string): FoundRoute {
+export function routerOf(routes: Routes): Router<NamedRoute> {
+  const router = new Router<NamedRoute>();
+  for (const [name, handle] of Object.entries(routes)) {
+    const [method = "", pattern] = name.split(" ");
+    router.add(method, `/api/${pattern}`, { name, handle });
+  }
+  return router;
+}
+
+/** @throws HttpProblem */
+export function findRoute(router: Router<NamedRoute>, method: string, url: string): FoundRoute {
   const [path = "", ...search] = url.split("?");
-  const [root, api, ...segments] = path.replace(/\/$/, "").split("/").map(decoded);
-  const allowed = new Set<string>();
-  for (const [name, handle] of root === "" && api === "api" ? Object.entries(routes) : []) {
-    const [verb = "", pattern = ""] = name.split(" ");
-    const parameters = match(pattern.split("/"), segments);
-    if (parameters === undefined) continue;
-    if (verb === (method === "HEAD" ? "GET" : method))
-      return { name, handle, parameters, query: new URLSearchParams(search.join("?")) };
-    allowed.add(verb);
-  }
+  const match = router.find(method === "HEAD" ? "GET" : method, path);
+  if (match.kind === "found")
+    return { ...match.route, parameters: match.parameters, query: new URLSearchParams(search.join("?")) };
+  if (match.kind === "undecodable")
+    throw badRequest(`${shown(match.segment)} in the path is not percent-encoded UTF-8`);
   const problem = `Quire does not serve ${method} ${shown(path)}; its manual lists the served part of RabbitMQ's management API`;
-  throw allowed.size === 0 ? notFound(problem) : new HttpProblem(405, problem, { allow: [...allowed].join(", ") });
-}
-
-function match(pattern: readonly string[], segments: readonly string[]): Record<string, string> | undefined {
-  const parameters: Record<string, string> = {};
-  if (segments.length !== pattern.length && !(segments.length === pattern.length - 1 && pattern.at(-1)?.endsWith("?")))
-    return undefined;
-  for (const [at, segment] of segments.entries()) {
-    const part = pattern[at] as string;
-    if (segment === "") return undefined;
-    if (part.startsWith(":")) parameters[part.slice(1).replace("?", "")] = segment;
-    else if (part !== segment) return undefined;
-  }
-  return parameters;
-}
-
-function decoded(segment: string): string {
-  try {
-    return decodeURIComponent(segment);
-  } catch {
-    throw badRequest(`${shown(segment)} in the path is not percent-encoded UTF-8`);
-  }
+  throw match.allowed.length === 0
+    ? notFound(problem)
+    : new HttpProblem(405, problem, { allow: match.allowed.join(", ") });
 }
 
 /**
