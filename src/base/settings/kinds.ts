@@ -5,7 +5,7 @@ import { addressProblem } from "../address.ts";
 import { limits } from "../limits.ts";
 import { shown } from "../shown.ts";
 import { formatBytes, formatDuration } from "../text/exact-units.ts";
-import { durationAmbiguity, lenient, numberAmbiguity } from "../text/parse-units.ts";
+import { durationAmbiguity, numberAmbiguity, parseBytes, parseCount, parseDuration } from "../text/parse-units.ts";
 import { describeBounds, isWithin, type NumberBounds } from "../topics/number-bounds.ts";
 
 /** Describes a setting and parses its values. `T` is the type of a parsed value. */
@@ -17,9 +17,9 @@ export interface Setting<T> {
   readonly doc: string;
   /**
    * Returns the parsed value, or a problem that completes an error message after the word `which`:
-   * `is outside 1 to 10`. A `doubt` completes a warning likewise.
+   * `is outside 1 to 10`.
    */
-  parse(raw: unknown): { readonly value: T; readonly doubt?: string } | { readonly problem: string };
+  parse(raw: unknown): { readonly value: T } | { readonly problem: string };
   show(value: T): string;
 }
 
@@ -29,12 +29,6 @@ export interface Founder {
   /** The address for other brokers (`host:port`). */
   readonly address: string;
 }
-
-/**
- * Releases 0.1.0 and 0.2.0 ignore a comma after any digit, and a broker must start with the same values after an
- * upgrade.
- */
-const withoutCommas = (text: string): string => text.replaceAll(",", "_");
 
 function numeric(kind: {
   default: number;
@@ -53,16 +47,10 @@ function numeric(kind: {
     parse(raw) {
       const text = typeof raw === "string" ? raw : "";
       const ambiguity = (kind.ambiguity ?? numberAmbiguity)(text);
-      const value = typeof raw === "number" ? raw : kind.unit(withoutCommas(text));
+      const value = typeof raw === "number" ? raw : kind.unit(text);
       if (value === undefined || !Number.isSafeInteger(value))
         return { problem: ambiguity ?? `is not ${kind.example}` };
-      if (!isWithin(value, kind.bounds)) return { problem: ambiguity ?? `is outside ${range}` };
-      const doubt =
-        ambiguity ??
-        (text !== "" && kind.unit(text) === undefined
-          ? "has a comma that does not separate thousands; remove it"
-          : undefined);
-      return doubt === undefined ? { value } : { value, doubt: `is read as ${kind.show(value)}, but ${doubt}` };
+      return isWithin(value, kind.bounds) ? { value } : { problem: `is outside ${range}` };
     },
     show: kind.show,
   };
@@ -76,12 +64,12 @@ export const integer = ({ default: preset, doc, ...bounds }: NumericOptions): Se
     doc,
     bounds,
     example: "a whole number",
-    unit: lenient.count,
+    unit: parseCount,
     show: (value) => value.toLocaleString("en"),
   });
 
 export const bytes = ({ default: preset, doc, ...bounds }: NumericOptions): Setting<number> =>
-  numeric({ default: preset, doc, bounds, example: "a size such as 64MiB", unit: lenient.bytes, show: formatBytes });
+  numeric({ default: preset, doc, bounds, example: "a size such as 64MiB", unit: parseBytes, show: formatBytes });
 
 export const duration = ({ default: preset, doc, ...bounds }: NumericOptions): Setting<number> =>
   numeric({
@@ -89,23 +77,10 @@ export const duration = ({ default: preset, doc, ...bounds }: NumericOptions): S
     doc,
     bounds,
     example: "a duration such as 500ms, 10s or 7d",
-    unit: lenient.duration,
+    unit: parseDuration,
     ambiguity: durationAmbiguity,
     show: formatDuration,
   });
-
-/**
- * Refuses an ambiguous value if the other reading is larger, because the setting would then delete records that the
- * operator meant to keep.
- */
-export const retention = (setting: Setting<number>): Setting<number> => ({
-  ...setting,
-  parse(raw) {
-    const parsed = setting.parse(raw);
-    const ambiguity = "doubt" in parsed ? durationAmbiguity(withoutCommas(String(raw))) : undefined;
-    return ambiguity === undefined ? parsed : { problem: ambiguity };
-  },
-});
 
 export const text = (options: {
   default: string;

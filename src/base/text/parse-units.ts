@@ -22,32 +22,25 @@ const DURATION_UNITS: Readonly<Record<string, number>> = {
 const NUMBER_AND_UNIT = /^((?:\d[\d_]*|[1-9]\d{0,2}(?:,\d{3})+)(?:\.\d+)?)\s*([a-z]*)$/i;
 
 /**
- * These parsers also read ambiguous texts, like release 0.2.0: `6M` is six minutes, and `10.000` is ten. Their callers
- * warn of such texts.
- */
-export const lenient = {
-  bytes: (text: string): number | undefined => parseWithUnit(text, BYTE_UNITS, "b"),
-  duration: (text: string): number | undefined => parseWithUnit(text, DURATION_UNITS, "ms"),
-  count: (text: string): number | undefined =>
-    /\.\d*[1-9]/.test(text) ? undefined : parseWithUnit(text, { "": 1 }, ""),
-};
-
-/**
  * Parses a size, such as `64MiB`, `64 MiB` or `64MB`. A plain number means bytes. Returns undefined for any other text,
  * and for an ambiguous one.
  */
 export const parseBytes = (text: string): number | undefined =>
-  numberAmbiguity(text) ? undefined : lenient.bytes(text);
+  numberAmbiguity(text) ? undefined : parseWithUnit(text, BYTE_UNITS, "b");
 
 /**
  * Parses a duration, such as `500ms`, `10s`, `5m`, `12h` or `7d`. A plain number means milliseconds. Returns undefined
  * for any other text, and for an ambiguous one.
  */
 export const parseDuration = (text: string): number | undefined =>
-  durationAmbiguity(text) ? undefined : lenient.duration(text);
+  durationAmbiguity(text) ? undefined : parseWithUnit(text, DURATION_UNITS, "ms");
 
-/** Parses a number without a fraction or a unit, such as `10000` or `10,000`. Returns undefined for any other text. */
-export const parseCount = (text: string): number | undefined => (text.includes(".") ? undefined : lenient.count(text));
+/**
+ * Parses a whole number without a unit, such as `10000`, `10,000` or `3.0`. Returns undefined for any other text, and
+ * for an ambiguous one.
+ */
+export const parseCount = (text: string): number | undefined =>
+  numberAmbiguity(text) || /\.\d*[1-9]/.test(text) ? undefined : parseWithUnit(text, { "": 1 }, "");
 
 /**
  * Explains a number whose comma or point means something else in other countries: `0,5GiB`, and `10.000` of a unit that

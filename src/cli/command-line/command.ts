@@ -8,9 +8,6 @@ import { commandWords, missingCommand, usageErrorHandler } from "./usage-errors.
 
 type OptionTable = Readonly<Record<string, Options>>;
 
-/** The commands that read an empty number as 0, because scripts for the first release may rely on it. */
-const EMPTY_IS_ZERO = /^(bench .+|consume|dev|produce|topic create|topic explain)$/;
-
 /** The key of the unparsed command line among the parsed arguments. No option can have this name. */
 export const UNPARSED = "=unparsed";
 
@@ -77,7 +74,7 @@ export function command<const P extends OptionTable, const O extends OptionTable
         check() {
           checkGivenOnce(args, spec.options);
           parseSwitches(args, spec.options);
-          parseNumbers(args, spec.options, EMPTY_IS_ZERO.test(words));
+          parseNumbers(args, spec.options);
           for (const name of Object.keys(spec.positionals ?? {})) {
             const given = args[name];
             if (given !== undefined)
@@ -156,11 +153,11 @@ const numberNames = (options: OptionTable): string[] =>
  *
  * @throws QuireError INVALID_FIELD
  */
-function parseNumbers(args: Record<string, unknown>, options: OptionTable, isEmptyZero: boolean): void {
+function parseNumbers(args: Record<string, unknown>, options: OptionTable): void {
   for (const name of numberNames(options)) {
     const parse = (text: unknown): number => {
       const value = countOf(name, String(text));
-      if (value !== undefined && (isEmptyZero || String(text).trim() !== "")) return value;
+      if (value !== undefined) return value;
       throw new QuireError("INVALID_FIELD", `--${name} takes a whole number, 0 or more`);
     };
     const given = args[name];

@@ -25,12 +25,11 @@ export const configCommand = command({
     ["QUIRE_RACK=a $0 config --rack b", "an option overrides the environment, which overrides the file"],
   ],
   async run(args) {
-    const { config, origins, warnings } = await resolveBrokerSettings(args, process.env);
+    const { config, origins } = await resolveBrokerSettings(args, process.env);
     if (args["node-options"]) {
       const options = missingNodeOptions(config);
       return args.json ? printJson(options) : print(options.join(" "));
     }
-    for (const warning of warnings) printMessage(`quire: warning: ${warning}`);
     if (args.json) {
       printJson(
         Object.fromEntries(

@@ -73,7 +73,6 @@ async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise
     await storeProcesses(config);
   }
   const logger = isOneOfSeveral ? createLogger(config.log).child({ broker: config.nodeId }) : createLogger(config.log);
-  for (const problem of resolved.warnings) logger.warn({ problem }, "a setting is ambiguous");
   exitOnBugs((error) => logger.error({ error }, "bug: the broker stops, because its state in memory may be wrong"));
   const stop = stopRequest();
   if (isSupervisor) return await (await import("../machine/run-machine.ts")).runMachine(config, stop.requested, logger);

@@ -3,69 +3,27 @@
  * caller knows the range and an example.
  */
 import { QuireError } from "../../base/errors.ts";
-import { formatBytes, formatDuration } from "../../base/text/exact-units.ts";
-import { durationAmbiguity, lenient, numberAmbiguity } from "../../base/text/parse-units.ts";
+import { durationAmbiguity, numberAmbiguity, parseBytes, parseDuration } from "../../base/text/parse-units.ts";
 
-/**
- * With these flags, the wrong reading of an ambiguous value deletes records, jobs or backups. The others only warn,
- * because release 0.2.0 accepted such values.
- */
-const DELETING_FLAGS = [
-  "abandon-after",
-  "before",
-  "compaction-lag",
-  "keep",
-  "keep-finished",
-  "keep-finished-size",
-  "keep-within",
-  "retention-size",
-  "retention-time",
-  "tombstone-retention",
-];
-
-/** Returns milliseconds. @throws QuireError INVALID_FIELD */
+/** Returns milliseconds. @throws QuireError INVALID_FIELD if the text is ambiguous */
 export function durationOf(flag: string, text: string): number | undefined {
-  const ms = lenient.duration(text);
-  reportAmbiguity({
-    flag,
-    text,
-    ambiguity: durationAmbiguity(text),
-    reading: ms === undefined ? undefined : formatDuration(ms),
-  });
-  return ms;
+  refuseAmbiguity(`--${flag} ${text}`, durationAmbiguity(text));
+  return parseDuration(text);
 }
 
-/** Returns bytes. @throws QuireError INVALID_FIELD */
+/** Returns bytes. @throws QuireError INVALID_FIELD if the text is ambiguous */
 export function sizeOf(flag: string, text: string): number | undefined {
-  const bytes = lenient.bytes(text);
-  reportAmbiguity({
-    flag,
-    text,
-    ambiguity: numberAmbiguity(text),
-    reading: bytes === undefined ? undefined : formatBytes(bytes),
-  });
-  return bytes;
+  refuseAmbiguity(`--${flag} ${text}`, numberAmbiguity(text));
+  return parseBytes(text);
 }
 
-/** Returns a whole number, 0 or more. @throws QuireError INVALID_FIELD */
+/** Returns a whole number, 0 or more. @throws QuireError INVALID_FIELD if the text is ambiguous */
 export function countOf(flag: string, text: string): number | undefined {
+  refuseAmbiguity(`--${flag} ${text}`, numberAmbiguity(text));
   const value = Number(text);
-  const count = Number.isSafeInteger(value) && value >= 0 ? value : undefined;
-  reportAmbiguity({ flag, text, ambiguity: numberAmbiguity(text), reading: count?.toString() });
-  return count;
+  return text.trim() !== "" && Number.isSafeInteger(value) && value >= 0 ? value : undefined;
 }
 
-interface GivenValue {
-  readonly flag: string;
-  readonly text: string;
-  readonly ambiguity: string | undefined;
-  /** The parsed value as text for users. */
-  readonly reading: string | undefined;
-}
-
-function reportAmbiguity({ flag, text, ambiguity, reading }: GivenValue): void {
-  if (ambiguity === undefined) return;
-  if (reading === undefined || DELETING_FLAGS.includes(flag))
-    throw new QuireError("INVALID_FIELD", `--${flag} ${text} ${ambiguity}`);
-  console.error(`quire: warning: --${flag} ${text} is read as ${reading}, but ${ambiguity}`);
+function refuseAmbiguity(given: string, ambiguity: string | undefined): void {
+  if (ambiguity !== undefined) throw new QuireError("INVALID_FIELD", `${given} ${ambiguity}`);
 }

@@ -36,7 +36,7 @@ export function readSettingsFile(name: string): { name: string; content: unknown
   }
 }
 
-/** YAML reads `10.000` as 10. As text, such a number reaches the parser of its setting, which warns of it. */
+/** YAML reads `10.000` as 10. As text, such a number reaches the parser of its setting, which refuses it. */
 function keepAmbiguousNumbers(document: Document): void {
   visit(document, {
     Scalar(_, node, path) {

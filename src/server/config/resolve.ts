@@ -76,7 +76,6 @@ interface Given {
  */
 export function resolveSettings({ settings, protocols }: SettingTable, sources: Sources): Resolved {
   const problems: string[] = [];
-  const warnings: string[] = [];
   const given = [
     ...fromFile(settings, sources, problems),
     ...fromEnvironment(settings, sources, problems),
@@ -92,12 +91,11 @@ export function resolveSettings({ settings, protocols }: SettingTable, sources: 
     const parsed = setting.parse(raw);
     if ("problem" in parsed) problems.push(`${name} is ${shown(raw)} (${origin}), which ${parsed.problem}`);
     else values[name] = parsed.value;
-    if ("doubt" in parsed) warnings.push(`${name} is ${shown(raw)} (${origin}), which ${parsed.doubt}`);
     origins[name] = origin;
   }
   const hasAutoProcesses = values["processes"] === AUTO;
   const config = nest({ ...values, protocols, hasAutoProcesses });
-  const asGiven = { config, origins: origins as Resolved["origins"], warnings };
+  const asGiven = { config, origins: origins as Resolved["origins"] };
   const resolved = hasAutoProcesses && problems.length === 0 ? withAutoProcesses(asGiven, sources) : asGiven;
   if (problems.length === 0) problems.push(...contradictions(resolved));
   if (problems.length > 0)
@@ -106,7 +104,7 @@ export function resolveSettings({ settings, protocols }: SettingTable, sources: 
 }
 
 /** Chooses the highest number of processes that the other settings allow. Nearby ports may limit it. */
-function withAutoProcesses({ config, origins, warnings }: Resolved, { autoProcesses }: Sources): Resolved {
+function withAutoProcesses({ config, origins }: Resolved, { autoProcesses }: Sources): Resolved {
   const { min, max } = autoProcesses?.(config) ?? { min: 1, max: 1 };
   const implied = (["sharePorts", "shareQuotas"] as const).filter((name) => origins[name] === "default");
   const withCount = (processes: number): Resolved => ({
@@ -116,7 +114,6 @@ function withAutoProcesses({ config, origins, warnings }: Resolved, { autoProces
       ...Object.fromEntries(implied.map((name) => [name, "processes auto"])),
       processes: `auto, ${origins.processes}`,
     },
-    warnings,
   });
   let count = max;
   while (count > min && contradictions(withCount(count)).length > 0) count -= 1;

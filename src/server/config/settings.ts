@@ -15,7 +15,6 @@ import {
   hostNames,
   integer,
   origins,
-  retention,
   text,
   yesOrNo,
 } from "../../base/settings/kinds.ts";
@@ -133,20 +132,16 @@ const settingsAfterProtocols = {
     doc: "json: for machines. pretty: for people. auto: pretty at a terminal, otherwise json.",
   }),
 
-  "topics.retentionMs": retention(
-    duration({
-      default: 7 * DAY_MS,
-      ...topicBounds.retentionMs,
-      doc: "How long a new topic keeps its records. 0: no limit.",
-    }),
-  ),
-  "topics.retentionBytes": retention(
-    bytes({
-      default: 0,
-      ...topicBounds.retentionBytes,
-      doc: "Size above which a partition of a new topic deletes its oldest records. 0: no limit.",
-    }),
-  ),
+  "topics.retentionMs": duration({
+    default: 7 * DAY_MS,
+    ...topicBounds.retentionMs,
+    doc: "How long a new topic keeps its records. 0: no limit.",
+  }),
+  "topics.retentionBytes": bytes({
+    default: 0,
+    ...topicBounds.retentionBytes,
+    doc: "Size above which a partition of a new topic deletes its oldest records. 0: no limit.",
+  }),
   "topics.localRetentionMs": duration({
     default: 0,
     ...topicBounds.localRetentionMs,
@@ -409,8 +404,6 @@ export interface Resolved {
    * `flag --node-id`.
    */
   readonly origins: Readonly<Record<SettingName, string> & Record<string, string>>;
-  /** One line for each value that was accepted although it is ambiguous. */
-  readonly warnings: readonly string[];
 }
 
 /** All settings of a broker: those of the core and those of its protocols. */

@@ -9,7 +9,7 @@ import { heapPlan } from "../../base/heap/heap-plan.ts";
 import { machineFacts, plannedStart } from "../../base/heap/node-start.ts";
 import { packageFile } from "../../base/package-file.ts";
 import { systemClock } from "../../base/system-ports.ts";
-import { lenient } from "../../base/text/parse-units.ts";
+import { parseBytes } from "../../base/text/parse-units.ts";
 
 const MAIN = packageFile("dist/package/main.js");
 /** If a broker does not start, the error message shows this many lines from the end of its output. */
@@ -45,7 +45,7 @@ export interface BrokerProcessOptions {
 /** Returns the setting `memoryBytes` in the flags or the environment, or 0. The broker refuses an invalid value. */
 function memoryBytesOf(flags: readonly string[]): number {
   const at = flags.lastIndexOf("--memory-bytes");
-  return lenient.bytes((at < 0 ? process.env["QUIRE_MEMORY_BYTES"] : flags[at + 1]) ?? "0") ?? 0;
+  return parseBytes((at < 0 ? process.env["QUIRE_MEMORY_BYTES"] : flags[at + 1]) ?? "0") ?? 0;
 }
 
 /** Starts and stops a broker as a child process, and saves its output. */

@@ -76,7 +76,7 @@ test("errors of usage name the problem and the remedy", async (context) => {
     [["consume", "a", "--count", "-1"], /--count takes a whole number, 0 or more/],
     [["queue", "update", "a", "--rate", "", "--attempts", "0"], /--rate takes a whole number/],
     [["quota", "set", "--user", "alice", "--requests", " "], /--requests takes a whole number/],
-    [["consume", "a", "--count", "", "--from", "newest"], /--from newest is not/],
+    [["consume", "a", "--count", ""], /--count takes a whole number/],
     [["rule", "allow", "alice", "produce", "--topic", "a"], /produce is not an operation; use read, write, /],
     [["rule", "deny", "alice", "read"], /give --topic, --group, --producer, --mqtt or --cluster/],
     [["quota", "set", "--bytes-in", "1MiB"], /give --user or --client-id/],

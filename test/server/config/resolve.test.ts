@@ -316,22 +316,13 @@ test("a decimal comma is refused in flags, variables and files", () => {
     { environment: { QUIRE_TOPICS_RETENTION_MS: "1,5d" } },
     file({ "cache.bytesMax": "1,2 GiB" }),
   ]) {
-    assert.match(
-      resolve(sources).warnings.join(),
-      /which is read as (5 GiB|15 d|12 GiB), but has a comma that does not separate thousands; write a fraction/,
-    );
+    assert.match(refusal(sources), /which has a comma that does not separate thousands; write a fraction/);
   }
-  assert.match(
-    resolve({ flags: { "balance-disk-percent-max": "8,5" } }).warnings.join(),
-    /which is read as 85, but has a comma/,
-  );
+  assert.match(refusal({ flags: { "balance-disk-percent-max": "8,5" } }), /which is not a whole number/);
   assert.equal(resolve({ flags: { "streams-per-broker-max": "1,000" } }).config.streams.perBrokerMax, 1_000);
 });
 
-test("a capital M means minutes as in release 0.2.0, with a warning, and is refused in a retention", () => {
-  const { config, warnings } = resolve(file({ "groups.expireMs": "30M", "producers.expireMs": "1,000m" }));
-  assert.deepEqual([config.groups.expireMs, warnings.length], [30 * 60_000, 1]);
-  assert.match(warnings.join(), /groups.expireMs is "30M" .* is read as 30 min, but is ambiguous; write 30min/);
+test("a capital M is refused, because it may mean months", () => {
   assert.match(
     refusal(file({ "topics.retentionMs": "6M" })),
     /which is ambiguous; write 6min for minutes, or 180d for months$/,
@@ -351,8 +342,8 @@ test("a point between thousands is not silently read as a fraction", (t) => {
   t.after(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, "quire.yaml"), "streams:\n  perBrokerMax: 100.000\n");
   assert.match(
-    resolve({ file: readSettingsFile(join(folder, "quire.yaml")) }).warnings.join(),
-    /is "100.000" .* is read as 100, .* without a point: 100000$/,
+    refusal({ file: readSettingsFile(join(folder, "quire.yaml")) }),
+    /is "100.000" .* is ambiguous; .* without a point: 100000$/,
   );
   assert.match(refusal(file({ "topics.retentionBytes": "500.000" })), /which is ambiguous/);
   assert.deepEqual(["500.000", "500.000 B", "1.500KiB"].map(parseBytes), [undefined, undefined, 1_536]);
