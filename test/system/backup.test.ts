@@ -161,11 +161,10 @@ test("the command line brings back one topic alone, or a whole cluster: records,
     (await quire(1, ["restore", folder, "--replicas", "1", "--dry-run"])).stdout,
     /shop +create +2 +1 +1 .*1 user, 1 rule and 1 quota.*Nothing was changed/s,
   );
-  for (const flags of ["--no-groups --no-access", "--groups=false --access=false"])
-    assert.match(
-      (await quire(1, ["restore", folder, ...`--replicas 1 --dry-run ${flags}`.split(" ")])).stdout,
-      /shop +create +2 +1 +0 .* to copy\./s,
-    );
+  assert.match(
+    (await quire(1, ["restore", folder, "--replicas", "1", "--dry-run", "--no-groups", "--no-access"])).stdout,
+    /shop +create +2 +1 +0 .* to copy\./s,
+  );
   assert.deepEqual(await target.topics(), []);
   const accessOf = ({ security }: Quire) => Promise.all([security.users(), security.rules(), security.quotas()]);
   assert.equal((await quire(1, ["restore", folder, "--topic", "chosen"])).code, 0);

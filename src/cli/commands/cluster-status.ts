@@ -8,7 +8,7 @@ import { showReport, watchOption } from "../live/show-report.ts";
 import { type ConnectionArgs, connectionOptions, TIMEOUT_MS_MAX, withQuire } from "../options/connection.ts";
 import { jsonOption } from "../options/shared-options.ts";
 import { durationOf } from "../options/unit-options.ts";
-import { isForPerson, paragraph, plural, print, printJson, printMessage, table } from "../output/print.ts";
+import { paragraph, plural, print, printJson, printMessage, table } from "../output/print.ts";
 import { changesUnderWay } from "../status/changes-under-way.ts";
 import {
   criticalLines,
@@ -116,10 +116,13 @@ function printProblems(status: Status): void {
   for (const line of warningsFor(status, process.stderr)) printMessage(line);
 }
 
-/** A script also gets an expired certificate as a warning. */
+/** Leaves out the warnings that are listed as critical problems, such as an expired certificate. */
 function warningsFor({ warnings, problems }: Status, stream: NodeJS.WriteStream): string[] {
   const isRepeated = ({ kind }: SecurityWarning): boolean => problems.some((problem) => problem.kind === kind);
-  return warningLines(isForPerson(stream) ? warnings.filter((warning) => !isRepeated(warning)) : warnings, stream);
+  return warningLines(
+    warnings.filter((warning) => !isRepeated(warning)),
+    stream,
+  );
 }
 
 /** Says what is missing and what that means for the next restart. */

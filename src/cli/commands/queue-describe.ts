@@ -16,7 +16,7 @@ import { showReport, watchOption } from "../live/show-report.ts";
 import { connectionOptions } from "../options/connection.ts";
 import { jsonOption } from "../options/shared-options.ts";
 import { plural, properties, table } from "../output/print.ts";
-import { withServedQueueRow } from "../output/served-queue-text.ts";
+import { servedQueueRows } from "../output/served-queue-text.ts";
 import { findQueue, queueArgument, queueTopicOption, queueWords } from "../queues/find-queue.ts";
 import { blockedReaderLines } from "../status/security-warnings.ts";
 
@@ -49,13 +49,9 @@ function textOf(queue: QueueDescription, words: string): string {
   const condition = queueCondition({ ...queue, workers: queue.workers.length });
   const parts = [
     properties([
-      ...withServedQueueRow(
-        [
-          ["group", queue.group],
-          ["topic", queue.topic],
-        ],
-        queue.amqpQueue,
-      ),
+      ...servedQueueRows(queue.amqpQueue),
+      ["group", queue.group],
+      ["topic", queue.topic],
       ["state", typeof condition === "string" ? condition : condition.text],
       ["oldest waiting", formatOldest(queue)],
       ["workers", formatWorkers(queue)],

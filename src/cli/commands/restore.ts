@@ -59,9 +59,6 @@ export const restoreCommand = command({
       describe: "Leave out consumer groups, queue groups, schedules, AMQP objects and the state of MQTT",
     },
     "no-access": { type: "boolean", default: false, describe: "Leave out users, rules and quotas" },
-    // Scripts may use `--groups=false` and `--access=false`, the only forms that an earlier release accepted.
-    groups: { type: "boolean", default: true, hidden: true },
-    access: { type: "boolean", default: true, hidden: true },
     ...dryRunOption,
     ...yesOption,
     ...storeOptions,
@@ -84,8 +81,8 @@ export const restoreCommand = command({
     const timeMs = args.time === undefined ? undefined : parseTime(args.time);
     const choices = parseChoices({
       ...args,
-      groups: args.groups && !args["no-groups"],
-      access: args.access && !args["no-access"],
+      groups: !args["no-groups"],
+      access: !args["no-access"],
     });
     checkSource(args);
     if (args.destination === undefined) {

@@ -8,7 +8,7 @@ import { jsonOption, topicArgument } from "../options/shared-options.ts";
 import { settingRows } from "../options/topic-settings.ts";
 import { vhostOption, withTopicName } from "../options/vhost-option.ts";
 import { paragraph, plural, properties, table } from "../output/print.ts";
-import { withServedQueueRow } from "../output/served-queue-text.ts";
+import { servedQueueRows } from "../output/served-queue-text.ts";
 import { unfinishedGrowthText } from "../status/growth.ts";
 import { missingInTopic } from "../status/incomplete-replicas.ts";
 import { type TierStatus, tierStatusOf, tierStatusText } from "../status/tier-status.ts";
@@ -89,7 +89,8 @@ function textOf({ topic, partitions, tiers, kafkaConfigs }: Described): string {
   const moving = partitions.filter(({ target }) => target !== undefined).length;
   return [
     properties([
-      ...withServedQueueRow([["topic", topic.name]], topic.amqpQueue),
+      ...servedQueueRows(topic.amqpQueue),
+      ["topic", topic.name],
       ["id", topic.topicId],
       ["created", new Date(topic.createdMs).toISOString()],
       ...settingRows(topic).flatMap((row) => (row[0] === "quorum" ? quorumRows(topic, row[1]) : [row])),

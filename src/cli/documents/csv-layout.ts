@@ -18,10 +18,6 @@ export interface Layout extends Dialect {
   readonly header: Row;
   readonly hasTitle: boolean;
   readonly doubt: HeaderDoubt | undefined;
-  /** Whether the header passes the test of release 0.3.0. Its scripts must keep working, so a doubt only warns. */
-  readonly mayBeNames: boolean;
-  /** The line of another row that may be the header. */
-  readonly otherHeaderLine?: number | undefined;
 }
 
 interface Reading {
@@ -56,10 +52,10 @@ export async function findLayout(
   if (header === undefined) return undefined;
   const isSpaced =
     delimiter !== "\t" && header.cells.length > 1 && header.cells.slice(1).every((cell) => cell.startsWith(" "));
-  const layout = { delimiter, isSpaced, header, hasTitle: headerAt > 0, doubt: undefined, mayBeNames: true };
+  const layout = { delimiter, isSpaced, header, hasTitle: headerAt > 0, doubt: undefined };
   if (choices.headerLine !== undefined) return layout;
   const hasThree = next !== undefined && further !== undefined;
-  if (hasThree && followsBlankRow(next, further)) {
+  if (hasThree && (followsBlankRow(next, further) || fillsGaps(next, { above: header, below: further }))) {
     throw refusal(
       `the header may be in line ${header.line} or in line ${next.line}; ` +
         `choose one, such as --header-line ${next.line}`,
@@ -70,14 +66,8 @@ export async function findLayout(
     (choices.hasHeader === true && headerAt === 0) || header.cells.some((cell) => knownNames.includes(cell.trim()));
   const doubt =
     headerDoubt(header, others, isExpected) ?? (isExpected ? undefined : titleDoubt(rows[headerAt - 1], header));
-  const otherHeaderLine = hasThree && fillsGaps(next, { above: header, below: further }) ? next.line : undefined;
-  return { ...layout, doubt, otherHeaderLine, mayBeNames: !hasValueOrRepetition(header, others) };
+  return { ...layout, doubt };
 }
-
-/** Whether a row has a number, a date or the like, or a cell that its column repeats. */
-const hasValueOrRepetition = (row: Row, below: readonly Row[]): boolean =>
-  valueIn(row) !== undefined ||
-  row.cells.some((cell, at) => isFilled(cell) && below.some(({ cells }) => cells[at] === cell));
 
 /**
  * Checks whether the rows above the header may be records. A title is not sent, so it needs evidence too: `Ann,,` right

@@ -43,24 +43,19 @@ async function rowsOf(text: HeldText, kind: DocumentKind, options: DocumentOptio
   const knownNames = format.kind === "field" ? [...textColumns, format.field] : textColumns;
   const layout = await findLayout(text, options, knownNames);
   if (layout === undefined) return () => [];
-  const { doubt, mayBeNames, otherHeaderLine } = layout;
+  const { doubt } = layout;
   const { line } = layout.header;
   const problem = `line ${line} ${doubt?.problem}`;
   if (doubt?.isRecord === true && kind !== "csv") {
     say(`Each line is sent unchanged: ${problem}. --header-line names a header.`);
     return () => numbered(decodedLines({ encoding: "utf-8", chunks: text.chunks() }, INPUT_BYTES_MAX));
   }
-  if (doubt !== undefined && !mayBeNames)
+  if (doubt !== undefined)
     throw refusal(
       `${problem}; name the header, such as --header-line ${line}, or send each line unchanged with --format lines`,
     );
   const table = await readTable(text, layout, options, knownNames);
   say(table.description);
-  const warning = `Warning: line ${line} is read as the header, and is not sent.`;
-  if (otherHeaderLine !== undefined)
-    say(`${warning} If the header is in line ${otherHeaderLine}, add --header-line ${otherHeaderLine}.`);
-  else if (doubt !== undefined)
-    say(`${warning} It ${doubt.problem}: --format lines sends each line, and --header-line ${line} confirms it.`);
   return table.records;
 }
 

@@ -8,7 +8,7 @@ export const inputOptions = {
     requiresArg: true,
     describe:
       "A record is a line, a row of a table as a JSON object, or an element of a JSON array. " +
-      "Default: QUIRE_PRODUCE_FORMAT, or by the file's name and first line",
+      "Default: by the file's name and first line",
   },
   delimiter: {
     type: "string",
@@ -42,12 +42,11 @@ interface InputArguments extends Pick<InputOptions, "delimiter" | "decimal" | "e
 type InputChoices = Pick<InputOptions, "kind" | "hasHeader" | "delimiter" | "headerLine" | "decimal" | "textColumns">;
 
 /** @throws QuireError INVALID_FIELD */
-export function inputChoicesOf(args: InputArguments, format: LineFormat, environment = process.env): InputChoices {
+export function inputChoicesOf(args: InputArguments, format: LineFormat): InputChoices {
   const invalid = (message: string) => new QuireError("INVALID_FIELD", message);
   const ofCsv = (["delimiter", "header-line", "decimal", "text"] as const).find((name) => args[name] !== undefined);
   const isBinary = args.encoding?.toLowerCase() === "binary";
-  const preset = format.kind === "separator" || isBinary ? undefined : presetFormat(environment);
-  const kind = args.format ?? (ofCsv && "csv") ?? preset;
+  const kind = args.format ?? (ofCsv && "csv");
   if (ofCsv !== undefined && kind !== "csv") throw invalid(`--${ofCsv} is for CSV; leave it out, or use --format csv`);
   const isDocument = kind === "csv" || kind === "json";
   if (isDocument && format.kind === "separator")
@@ -58,18 +57,10 @@ export function inputChoicesOf(args: InputArguments, format: LineFormat, environ
     throw invalid(`--delimiter is ${JSON.stringify(delimiter)}; give one character, or tab`);
   return {
     kind,
-    hasHeader: (args.format ?? preset) === "csv",
+    hasHeader: args.format === "csv",
     delimiter,
     headerLine: args["header-line"],
     decimal: args.decimal,
     textColumns: args.text,
   };
-}
-
-/** `lines` is for scripts of release 0.2.0, which sent every file line by line. */
-function presetFormat({ QUIRE_PRODUCE_FORMAT: name }: NodeJS.ProcessEnv): InputOptions["kind"] {
-  const kind = inputOptions.format.choices.find((choice) => choice === name);
-  if (name && kind === undefined)
-    throw new QuireError("INVALID_FIELD", `QUIRE_PRODUCE_FORMAT is ${JSON.stringify(name)}; use lines, csv or json`);
-  return kind;
 }

@@ -12,11 +12,8 @@ export const servedQueueHead = (rows: readonly { readonly amqpQueue?: ScopedName
 export const servedQueueCell = (queue: ScopedName | undefined): string[] =>
   queue === undefined ? [] : [printable(`${queue.name} in ${queue.vhost}`)];
 
-/** Adds the row of the queue to the rows with other names. Scripts find it after them. */
-export function withServedQueueRow(names: readonly Row[], queue: ScopedName | undefined): Row[] {
-  const served = servedQueueCell(queue).map((text): Row => ["AMQP queue", text]);
-  return isForPerson() ? [...served, ...names] : [...names, ...served];
-}
+export const servedQueueRows = (queue: ScopedName | undefined): Row[] =>
+  servedQueueCell(queue).map((text) => ["AMQP queue", text]);
 
 /** Scripts get `TOPIC/PARTITION` also for an AMQP queue, because commands take a partition by these two. */
 export const partitionCell = ({ topic, partition, display }: Displayed & { readonly partition: number }): string =>

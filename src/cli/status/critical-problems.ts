@@ -17,7 +17,7 @@ export const criticalProblems = ({ problems }: Pick<ClusterStatus, "problems">):
 const endangersRestart = ({ kind }: Problem): boolean => /^(BROKER|LINK|DISK|CONTROLLER|PARTITIONS)_/.test(kind);
 
 /**
- * Whether all partitions accept records. Only this decides the exit code without `--check`, because scripts also
+ * Whether all partitions accept records. Only this decides the exit code without `--check`, so that a script can
  * read the status while a broker is down.
  */
 export const isServing = ({ leaderlessPartitions, controllerNodeId, brokers }: ClusterStatus): boolean =>

@@ -37,8 +37,6 @@ const OTHER_VARIABLES = [
   ...["QUIRE_", "QUIRE_SOURCE_", "QUIRE_TARGET_"].flatMap((prefix) =>
     CONNECTION_VARIABLES.map((name) => prefix + name),
   ),
-  "QUIRE_JSON_STRINGS",
-  "QUIRE_PRODUCE_FORMAT",
 ];
 
 const PROBLEMS_LISTED_MAX = 20;

@@ -3,7 +3,6 @@ import { Readable } from "node:stream";
 import { test } from "node:test";
 import { HeldText } from "../../../src/cli/documents/held-text.ts";
 import { type InputOptions, readInput } from "../../../src/cli/documents/read-input.ts";
-import { inputChoicesOf } from "../../../src/cli/options/input-options.ts";
 import * as fc from "../../support/fast-check.ts";
 
 const interrupted = new AbortController().signal;
@@ -35,21 +34,11 @@ async function read(
   return values;
 }
 
-async function warningOf(text: string): Promise<string> {
-  const said: string[] = [];
-  await read(text, { say: (line) => said.push(line) });
-  return said.filter((line) => line.startsWith("Warning")).join();
-}
-
-test("a header of words above words is read as in release 0.3.0, with a warning that names the other reading", async () => {
-  const text = "article,colour\nchair,red\ntable,oak";
-  assert.deepEqual(await read(text), ['{"article":"chair","colour":"red"}', '{"article":"table","colour":"oak"}']);
-  assert.match(
-    await warningOf(text),
-    /line 1 is read as the header, and is not sent.* --format lines .* --header-line 1/,
-  );
-  assert.match(await warningOf("Who,Scores,\nname,first,second\nAnn,1,2"), /add --header-line 2/);
-  assert.equal(await warningOf("article,price\nchair,12"), "");
+test("a header of words above words needs a flag, because it may be a record", async () => {
+  const text = "article,colour\nchair,red";
+  await assert.rejects(read(text), /--header-line 1, .* --format lines/);
+  assert.deepEqual(await read(text, { hasHeader: true }), ['{"article":"chair","colour":"red"}']);
+  await assert.rejects(read("Who,Scores,\nname,first,second\nAnn,1,2"), /--header-line 2/);
 });
 
 test("a table gives the same records however it is saved", async () => {
@@ -123,7 +112,7 @@ test("a first row is a header only if something shows it", async () => {
     "name\nLee, Ann\nRay, Bob",
     "name,Ann\ncity,Oslo",
   ])
-    assert.match(await warningOf(text), /may be a header or a record: --format lines .* --header-line/, text);
+    await assert.rejects(read(text), /may be a header or a record; .* --header-line .* --format lines/, text);
   for (const text of [
     "firstName,home\nAnn,Oslo",
     "order\nA-1\nA-2",
@@ -136,27 +125,17 @@ test("a first row is a header only if something shows it", async () => {
     assert.deepEqual(await read("a\nx", options), ['{"a":"x"}']);
 });
 
-test("a row with empty cells is skipped as a title with a warning, unless something shows that it is one", async () => {
+test("a row with empty cells is skipped as a title only if something shows that it is one", async () => {
   for (const first of ["Ann,,\nBob,,", "name,,"])
-    assert.match(
-      await warningOf(`${first}\nCid,absent,absent\nDan,71,80\nEve,65,90`),
-      /may be a header below a title, or a record: .* --header-line/,
+    await assert.rejects(
+      read(`${first}\nCid,absent,absent\nDan,71,80\nEve,65,90`),
+      /may be a header below a title, or a record; .* --header-line/,
     );
   for (const text of ["Scores,,\n,,\na,b,c", "Scores\na,b,c", "Scores,,\nname,b,c"])
     assert.equal((await read(`${text}\nDan,71,80\nEve,65,90`)).length, 2);
   assert.deepEqual(await read("sep=;\na;b\nx;1"), ['{"a":"x","b":1}']);
   for (const options of [keyed, { headerLine: 2 }])
     assert.deepEqual(await read("Scores,,\na,b,c\nx,1,2", options), ['{"a":"x","b":1,"c":2}']);
-});
-
-test("QUIRE_PRODUCE_FORMAT=lines sends files as release 0.2.0 did, unless a flag says otherwise", async () => {
-  const choices = (args: object, name = "lines") =>
-    inputChoicesOf(args, { kind: "value" }, { QUIRE_PRODUCE_FORMAT: name });
-  assert.deepEqual(await read("a,b\n1,2", choices({})), ["a,b", "1,2"]);
-  assert.deepEqual(await read("[1, 2]", { ...json, ...choices({}) }), ["[1, 2]"]);
-  for (const args of [{ format: "csv" }, { delimiter: "," }])
-    assert.deepEqual(await read("a,b\n1,2", choices(args)), ['{"a":1,"b":2}']);
-  assert.throws(() => choices({}, "line"), /QUIRE_PRODUCE_FORMAT is "line"; use lines/);
 });
 
 test("a mistake or an ambiguity is named before the first record", async () => {

@@ -109,9 +109,7 @@ test("a misspelt setting is refused in each source, and the error suggests the r
   assert.match(refusal({ flags: { lisen: "x" } }), /flag --lisen .* did you mean --listen\?/);
   assert.match(refusal({ environment: { QUIRE_ZZZZZZZZZZ: "x" } }), /`quire config` lists them all/);
   assert.throws(() => checkEnvironment({ QUIRE_BROKER: "localhost:9701" }), /did you mean QUIRE_BROKERS\?/);
-  assert.doesNotThrow(() =>
-    checkEnvironment({ QUIRE_BROKERS: "x", QUIRE_CONFIG: "y", QUIRE_PRODUCE_FORMAT: "lines", HOME: "/" }),
-  );
+  assert.doesNotThrow(() => checkEnvironment({ QUIRE_BROKERS: "x", QUIRE_CONFIG: "y", HOME: "/" }));
 });
 
 test("variables that Kubernetes sets for Services are ignored, and no setting has such a name", () => {
