@@ -28,12 +28,11 @@ export function json<Value>(): Serializer<Value> {
 const jsonSerializer: Serializer<unknown> = {
   serialize(value) {
     if (value === null) return undefined;
-    if (typeof value === "string") return needsQuotes(value) && quotesStrings() ? JSON.stringify(value) : value;
+    if (typeof value === "string") return needsQuotes(value) ? quoted(value) : value;
     if (value instanceof Uint8Array) return value;
     const written = jsonText("value", value);
     if (written === undefined) refuseValue(`a value of type ${typeof value}`);
-    if (written === "{}") checkNothingIsLost(value);
-    else if (written === "null") warnOfNull(value);
+    if (written === "{}" || written === "null") checkNothingIsLost(value);
     return written;
   },
   deserialize(bytes) {
@@ -68,31 +67,20 @@ function needsQuotes(value: string): boolean {
   }
 }
 
-/**
- * `QUIRE_JSON_STRINGS=raw` is for programs of release 0.2.0 that call `send(JSON.stringify(x))` and expect to read `x`.
- */
-function quotesStrings(): boolean {
-  const mode = process.env["QUIRE_JSON_STRINGS"] || "quoted";
-  if (mode === "quoted" || mode === "raw") return mode === "quoted";
-  throw new QuireError("INVALID_SETTING", `QUIRE_JSON_STRINGS is ${JSON.stringify(mode)}; use quoted or raw`);
-}
-
-let hasWarnedOfNull = false;
-
-/** Warns once in a process. Release 0.2.0 sends these values too, and its readers expect null. */
-function warnOfNull(value: unknown): void {
-  if (hasWarnedOfNull || (typeof value !== "number" && kindOf(value) !== "Date")) return;
-  hasWarnedOfNull = true;
-  process.emitWarning(
-    `${value} is sent as null, because JSON cannot express it; check the value before you send it`,
-    "QuireWarning",
+/** A program with this variable relies on strings without quotes, and its readers would get other values. */
+function quoted(value: string): string {
+  if (process.env["QUIRE_JSON_STRINGS"] !== "raw") return JSON.stringify(value);
+  throw new QuireError(
+    "INVALID_SETTING",
+    "QUIRE_JSON_STRINGS=raw is not supported; replace send(JSON.stringify(x)) with send(x), " +
+      "or use the serializer text, and unset the variable",
   );
 }
 
 const kindOf = (value: unknown): string => Object.prototype.toString.call(value).slice("[object ".length, -1);
 
 /**
- * Checks a value whose JSON is empty. Its fields are left to the rules of JSON, because an object may contain a `Map`
+ * Checks a value whose JSON is empty or null. Its fields are left to the rules of JSON, because an object may contain a `Map`
  * that no reader needs.
  *
  * @internal

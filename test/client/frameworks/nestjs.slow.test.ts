@@ -323,31 +323,28 @@ test("the options of all handlers of an event apply, and Nest's hooks surround t
   assert.deepEqual([order, retries.attempts, limits.rate, steps], ["key", 10, 5, ["start", "handler", "end"]]);
 });
 
-test("a server starts with handlers and options that it has to ignore, and warns of them", async (context) => {
-  const warn = context.mock.method(Logger.prototype, "warn", () => {});
+test("a server does not start with handlers or options that it would have to ignore", async () => {
   await using memory = await startTestCluster({ brokers: 1 });
   const client = await memory.connect();
   let patterns = 0;
-  const warningOf = async (...handlers: [isEvent: boolean, options?: unknown][]): Promise<string> => {
+  const refusalOf = async (...handlers: [isEvent: boolean, options?: unknown][]): Promise<string> => {
     const [server, pattern] = [
       new QuireServer({ client, group: "other", createTopics: { partitions: 1 } }),
       `ignored${patterns++}`,
     ];
-    warn.mock.resetCalls();
     for (const [isEvent, options] of handlers) server.addHandler(pattern, async () => {}, isEvent, { quire: options });
-    await server.listen(assert.ifError);
+    const refusal = await new Promise((resolve) => server.listen(resolve));
     await server.close();
-    return warn.mock.calls.map((call) => call.arguments[0]).join();
+    return String(refusal);
   };
   assert.match(
-    await warningOf([true, { retries: { attempts: 7 } }], [true, { retries: { attempts: 2 } }]),
+    await refusalOf([true, { retries: { attempts: 7 } }], [true, { retries: { attempts: 2 } }]),
     /share one worker, but differ in retries/,
   );
-  assert.equal((await client.topic("ignored0").queue("other").describe()).retries.attempts, 7);
-  assert.match(await warningOf([true, 10]), /are a number/);
-  assert.match(await warningOf([false, { replySerializer: {} }]), /remove replySerializer/);
+  assert.match(await refusalOf([true, 10]), /are a number/);
+  assert.match(await refusalOf([false, { replySerializer: {} }]), /remove replySerializer/);
   for (const isEvent of [true, false])
-    assert.match(await warningOf([isEvent], [!isEvent]), /both an @EventPattern and a @MessagePattern/);
+    assert.match(await refusalOf([isEvent], [!isEvent]), /both an @EventPattern and a @MessagePattern/);
 });
 
 test("an application on a test cluster gets a delayed event and answers a request after a broker has died", async () => {

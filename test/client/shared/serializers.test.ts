@@ -63,19 +63,16 @@ test("a value of which JSON would keep nothing is refused", () => {
     assert.equal(json().serialize(value), "{}");
 });
 
-test("NaN, Infinity and an invalid Date are sent as null, with one warning", (context) => {
-  const warn = context.mock.method(process, "emitWarning", () => {});
-  for (const value of [Number.NaN, 1 / 0, new Date(Number.NaN)]) assert.equal(json().serialize(value), "null");
-  assert.equal(warn.mock.callCount(), 1);
-  assert.match(String(warn.mock.calls[0]?.arguments[0]), /^NaN is sent as null/);
+test("NaN, Infinity and an invalid Date are refused, because they would be read as null", () => {
+  for (const value of [Number.NaN, 1 / 0, new Date(Number.NaN)])
+    assert.throws(() => json().serialize(value), { reason: "INVALID_FIELD", message: /cannot be written as JSON/ });
 });
 
-test("with QUIRE_JSON_STRINGS=raw, a string that holds JSON is read as its value, as in release 0.2.0", (context) => {
+test("QUIRE_JSON_STRINGS=raw is refused where it would have changed a record", (context) => {
   context.after(() => delete process.env["QUIRE_JSON_STRINGS"]);
   process.env["QUIRE_JSON_STRINGS"] = "raw";
-  assert.deepEqual(['{"a":1}', "7", "tea"].map(through), [{ a: 1 }, 7, "tea"]);
-  process.env["QUIRE_JSON_STRINGS"] = "true";
-  assert.throws(() => through("7"), /QUIRE_JSON_STRINGS is "true"; use quoted or raw/);
+  assert.equal(through("tea"), "tea");
+  assert.throws(() => through('{"a":1}'), { reason: "INVALID_SETTING", message: /use the serializer text/ });
 });
 
 test("strings stay strings in sends, transactions, jobs, dead letters, schedules, tables, requests and replies", async (context) => {

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { MessageHandler } from "@nestjs/microservices";
-import { nestLogger } from "./nest-logger.ts";
+import { refuse } from "../../options/option-checks.ts";
 import { collect, type Outcome } from "./outcome.ts";
 import type { QuireContext } from "./quire-context.ts";
 
@@ -57,28 +57,25 @@ export class PatternHandlers {
   }
 }
 
-/**
- * The handlers of a pattern share one worker, so an option of one applies to all. In a conflict the first handler wins.
- */
+/** The handlers of a pattern share one worker, so an option of one applies to all. @throws QuireError INVALID_SETTING */
 function commonOptions(pattern: string, handlers: readonly MessageHandler[]): Record<string, unknown> {
   const options: Record<string, unknown> = {};
   for (const { extras } of handlers) {
     const own: unknown = extras?.["quire"] ?? {};
-    if (typeof own !== "object") {
-      nestLogger().warn(
-        { pattern },
-        `the extras quire are a ${typeof own}, and are ignored; use an object such as { concurrency: 10 }`,
+    if (typeof own !== "object")
+      refuse(
+        "quire",
+        `the extras quire of the pattern ${pattern} are a ${typeof own}; use an object such as { concurrency: 10 }`,
       );
-      continue;
-    }
     for (const [name, value] of Object.entries(own as object)) {
       if (value === undefined) continue;
       if (!(name in options)) options[name] = value;
       if (isDeepStrictEqual(options[name], value)) continue;
-      const problem =
-        `the handlers of a pattern share one worker, but differ in ${name}; ` +
-        "set it once, or serve them in different groups";
-      nestLogger().warn({ pattern, used: options[name], ignored: value }, problem);
+      refuse(
+        name,
+        `the handlers of the pattern ${pattern} share one worker, but differ in ${name}; ` +
+          "set it once, or serve them in different groups",
+      );
     }
   }
   return options;

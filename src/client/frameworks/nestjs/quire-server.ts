@@ -47,6 +47,8 @@ export class QuireServer extends Server<ServerEvents, "connected" | "disconnecte
   readonly #options: QuireServerOptions;
   readonly #listeners = new EventEmitter();
   readonly #workers: Worker[] = [];
+  /** A pattern that has both kinds of handlers. Nest would drop those of the event. */
+  #mixedRoute: string | undefined;
   #client: OpenedClient | undefined;
   #starting: Promise<unknown> | undefined;
   #closing: Promise<void> | undefined;
@@ -63,13 +65,7 @@ export class QuireServer extends Server<ServerEvents, "connected" | "disconnecte
     const [pattern, , isEventHandler = false] = args;
     const route = this.normalizePattern(pattern);
     const known = this.messageHandlers.get(route);
-    if (known !== undefined && known.isEventHandler !== isEventHandler) {
-      nestLogger().warn(
-        { pattern: route },
-        "a pattern is both an @EventPattern and a @MessagePattern, so Nest calls only the message handler; " +
-          "rename one of them",
-      );
-    }
+    if (known !== undefined && known.isEventHandler !== isEventHandler) this.#mixedRoute = route;
     super.addHandler(...args);
   }
 
@@ -116,6 +112,8 @@ export class QuireServer extends Server<ServerEvents, "connected" | "disconnecte
       createTopics,
       ...source
     } = this.#options;
+    if (this.#mixedRoute !== undefined)
+      refuse("pattern", `${this.#mixedRoute} is both an @EventPattern and a @MessagePattern; rename one of them`);
     checkDistinctTopics([...this.messageHandlers.keys()]);
     const patterns = [...this.messageHandlers].map(([route, first]) => ({
       route,
@@ -144,7 +142,7 @@ export class QuireServer extends Server<ServerEvents, "connected" | "disconnecte
       });
     const options = { ...requests, ...handlers.options };
     if ("replySerializer" in options)
-      nestLogger().warn({ pattern: route }, "replies are always JSON; remove replySerializer");
+      refuse("replySerializer", `the replies of ${route} are always JSON; remove replySerializer`);
     const answer = async (payload: unknown, request: RequestContext): Promise<unknown> => {
       const outcome = await call(payload, request);
       return request.expectsReply && request.headers.some(({ key }) => key === OUTCOME)
