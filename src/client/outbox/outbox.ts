@@ -165,9 +165,8 @@ export class Outbox {
     const validation = tx.validated();
     // The row would commit on its own if the transaction has ended. A caller that does not wait may end it during an
     // asynchronous validation, and some libraries still run statements during or after their rollback. Two statements
-    // see the same id only within one transaction. A `pg` client otherwise skips this check, so it may send without
-    // `BEGIN`.
-    const mayHaveEnded = validation !== undefined || sql.isLibrary;
+    // see the same id only within one transaction.
+    const mayHaveEnded = validation !== undefined || !sql.isOpen;
     const [[current]] = mayHaveEnded
       ? await Promise.all([sql.rows("SELECT txid_current()::text AS id", []), validation])
       : [[]];

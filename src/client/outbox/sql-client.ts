@@ -6,6 +6,8 @@
 /** A `Client`, `PoolClient` or `Pool` of `pg`. */
 export interface SqlClient {
   query(query: { text: string; values?: unknown[] }): Promise<{ readonly rows: unknown[] }>;
+  /** `T` within a transaction. Only the clients of recent versions of `pg` have it. */
+  getTransactionStatus?(): string | null;
 }
 
 export interface SqlPoolClient extends SqlClient {

@@ -9,7 +9,8 @@ export type SqlTransaction = SqlClient | LibraryTransaction;
 
 /** Runs statements in the application's transaction. @internal */
 export interface StatementRunner {
-  readonly isLibrary: boolean;
+  /** Whether the connection has reported an open transaction. False if that is unknown. */
+  readonly isOpen: boolean;
   /** Takes the statements of `SqlLibrary.run`. */
   rows(text: string, values: TextValues): Promise<{ readonly id: string }[]>;
 }
@@ -26,7 +27,7 @@ export function statementRunner(given: SqlTransaction): StatementRunner {
         `pass ${source}`,
     );
   return {
-    isLibrary: true,
+    isOpen: false,
     async rows(text, values) {
       const result = await library.run(given as LibraryTransaction, text, values);
       const rows: unknown = Array.isArray(result) ? result : Object(result).rows;
@@ -47,5 +48,5 @@ function pgRunner(client: SqlClient): StatementRunner {
         "or the pg client on which the transaction has begun; " +
         "a pool would commit the record on its own",
     );
-  return { isLibrary: false, rows: (text, values) => rowsOf(client, text, values) };
+  return { isOpen: client.getTransactionStatus?.() === "T", rows: (text, values) => rowsOf(client, text, values) };
 }

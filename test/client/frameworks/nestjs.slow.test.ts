@@ -5,7 +5,6 @@ import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { after, before, test } from "node:test";
 import type { INestMicroservice } from "@nestjs/common";
-import { Logger } from "@nestjs/common";
 import type { MessageHandler } from "@nestjs/microservices";
 import { QuireClientProxy, type QuireClientProxyOptions, QuireRecord, QuireServer } from "quiremq/nestjs";
 import { firstValueFrom, from, lastValueFrom, NEVER, type Observable, range } from "rxjs";

@@ -96,6 +96,17 @@ test("a record whose transaction ends during its validation is refused, and not 
   assert.equal((await scene.outbox.status(pool)).pending, 0);
 });
 
+test("a record is refused, and not written on its own, if the client has begun no transaction", {
+  skip,
+}, async (context) => {
+  const scene = await create(context);
+  const client = await pool.connect();
+  context.after(() => client.release());
+
+  await assert.rejects(scene.outbox.send(client, scene.topic, "alone"), { reason: "INVALID_TRANSACTION" });
+  assert.equal((await scene.outbox.status(pool)).pending, 0);
+});
+
 test("a record without room for trace headers in its topic is delivered without them", { skip }, async (context) => {
   const scene = await create(context);
   await scene.topic.update({ settings: { batchBytesMax: 2_048 } });
