@@ -10,4 +10,10 @@ interface IntendedChange {
  * Only a corrected result, a new wording, or a removal that the changelog lists belongs here. Any other failure is a
  * break, and is fixed in the product. A test ends at its expected failure, so today's test must check the rest.
  */
-export const INTENDED_CHANGES: readonly IntendedChange[] = [];
+export const INTENDED_CHANGES: readonly IntendedChange[] = [
+  {
+    test: "a compacted topic is not created in a cluster whose brokers would ignore the setting",
+    fails: /strictly unequal to: 0/,
+    reason: "its fake broker has level 11 here, because clusters below that level are refused altogether",
+  },
+];

@@ -71,6 +71,19 @@ function helpers(installed: string): Replacements {
   };
 }
 
+/** The release's fake brokers pose as brokers of 0.1.0, which today's client refuses. These edits end that. */
+const FAKE_EDITS = [
+  { file: "dist/test/support/fake-cluster.js", find: "featureLevel: 0", replacement: "featureLevel: 11" },
+  {
+    file: "dist/test/support/fake-broker.js",
+    find: "add(statisticsService,",
+    replacement: `add((await import("../../src/wire/services.js")).queueService, {
+      ListQueues: answerUnary(() => ({ queues: [] })),
+    });
+    add(statisticsService,`,
+  },
+];
+
 /**
  * Tests pass their clock to `connectWith`, with the other ports. Both are in the package, but in no entry point.
  * Returns a module that exports them.
@@ -112,6 +125,10 @@ export function addRelease(project: string, built: string): string {
   addProgram(join(folder, "dist/package"), installed);
   for (const [module, source] of Object.entries({ ...entryPoints(installed), ...helpers(installed) }))
     replace(join(folder, "dist", module), source);
+  for (const { file, find, replacement } of FAKE_EDITS) {
+    const path = join(folder, file);
+    writeFileSync(path, readFileSync(path, "utf8").replace(find, replacement));
+  }
   return folder;
 }
 
