@@ -16,4 +16,9 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     fails: /strictly unequal to: 0/,
     reason: "its fake broker has level 11 here, because clusters below that level are refused altogether",
   },
+  {
+    test: "a broker that ignores filters delivers no record",
+    fails: /Missing expected rejection/,
+    reason: "only brokers below level 11 ignore filters, and their clusters are refused altogether",
+  },
 ];

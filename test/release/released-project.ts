@@ -71,8 +71,20 @@ function helpers(installed: string): Replacements {
   };
 }
 
-/** The release's fake brokers pose as brokers of 0.1.0, which today's client refuses. These edits end that. */
-const FAKE_EDITS = [
+/** Changes to the release's built tests. */
+const EDITS = [
+  // This test takes its own clone for the package.
+  {
+    file: "dist/test/manual/programs/testing.slow.test.js",
+    find: "process.cwd()",
+    replacement: 'join(process.cwd(), "../node_modules/quiremq")',
+  },
+  // The fake brokers behave like those of 0.1.0, which today's client refuses. Here they behave like the release's.
+  {
+    file: "dist/test/support/fake-groups.js",
+    find: "list({ pageToken, namePrefix }) {",
+    replacement: "list({ pageToken, namePrefix, kafka }) { if (kafka) return {};",
+  },
   { file: "dist/test/support/fake-cluster.js", find: "featureLevel: 0", replacement: "featureLevel: 11" },
   {
     file: "dist/test/support/fake-broker.js",
@@ -125,7 +137,7 @@ export function addRelease(project: string, built: string): string {
   addProgram(join(folder, "dist/package"), installed);
   for (const [module, source] of Object.entries({ ...entryPoints(installed), ...helpers(installed) }))
     replace(join(folder, "dist", module), source);
-  for (const { file, find, replacement } of FAKE_EDITS) {
+  for (const { file, find, replacement } of EDITS) {
     const path = join(folder, file);
     writeFileSync(path, readFileSync(path, "utf8").replace(find, replacement));
   }

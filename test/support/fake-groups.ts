@@ -197,7 +197,8 @@ export class FakeGroups {
   }
 
   /** Returns pages with one group, to test paging. */
-  list({ pageToken, namePrefix }: ListGroupsRequest): Init<ListGroupsResponse> {
+  list({ pageToken, namePrefix, kafka }: ListGroupsRequest): Init<ListGroupsResponse> {
+    if (kafka) return { groups: [] };
     const names = [...this.#groups.keys()].filter((name) => name.startsWith(namePrefix)).sort();
     const at = pageToken === "" ? 0 : names.indexOf(pageToken);
     return { groups: names.slice(at, at + 1).map((name) => this.#summary(name)), nextPageToken: names[at + 1] ?? "" };
