@@ -26,7 +26,7 @@ test("a cluster of the last release is upgraded and rolled back broker by broker
   await using quire = await connect({ brokers: cluster.addresses, ...CLIENT_OPTIONS });
   const settled = (): Promise<void> => until(() => isWhole(quire).catch(() => false), "the cluster is whole");
   await settled();
-  await forEachKind((kind) => kind.leave(site(old, 1)));
+  await forEachKind((kind) => kind.leave(site({ quire: old, connect: client.connect }, 1)));
   await using ledgers = new Ledgers({ admin: quire, addresses });
   const restart = async (nodeId: number, version: "released" | "this"): Promise<void> => {
     await ledgers.untilAcknowledged();
@@ -40,14 +40,14 @@ test("a cluster of the last release is upgraded and rolled back broker by broker
   };
 
   await restart(1, "this");
-  await forEachKind((kind) => kind.use(site(quire, 3), 0));
+  await forEachKind((kind) => kind.use(site({ quire, connect }, 3), 0));
   await restart(2, "this");
-  await forEachKind((kind) => kind.use(site(old, 1), 1));
-  await forEachKind((kind) => kind.change?.(site(quire, 2)));
+  await forEachKind((kind) => kind.use(site({ quire: old, connect: client.connect }, 1), 1));
+  await forEachKind((kind) => kind.change?.(site({ quire, connect }, 2)));
   await restart(3, "this");
 
   await restart(2, "released");
-  await forEachKind((kind) => kind.use(site(old, 2), 2));
+  await forEachKind((kind) => kind.use(site({ quire: old, connect: client.connect }, 2), 2));
   await restart(2, "this");
   await ledgers.untilAcknowledged();
   await ledgers.check();
@@ -60,5 +60,5 @@ test("a cluster of the last release is upgraded and rolled back broker by broker
     NODE_IDS.map(() => [0, 0]),
   );
   await Promise.all([awaitHealthy(), awaitHealthy(released)]);
-  await forEachKind((kind) => kind.check(site(old, 1), numbers(3)));
+  await forEachKind((kind) => kind.check(site({ quire: old, connect: client.connect }, 1), numbers(3)));
 });

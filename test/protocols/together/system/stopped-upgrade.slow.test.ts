@@ -25,8 +25,8 @@ test("a cluster of 0.3.0 takes no new broker while it runs, and raises its level
   const client = (await import(pathToFileURL(released.client).href)) as typeof import("quiremq");
   await using old = await client.connect({ brokers: cluster.addresses, ...CLIENT_OPTIONS });
   await until(() => isWhole(old).catch(() => false), "the cluster is whole");
-  await forEachKind((kind) => kind.leave(site(old, 1)));
-  await forEachKind((kind) => kind.use(site(old, 2), 0));
+  await forEachKind((kind) => kind.leave(site({ quire: old, connect: client.connect }, 1)));
+  await forEachKind((kind) => kind.use(site({ quire: old, connect: client.connect }, 2), 0));
   const topic = old.topic("load", { serializer: client.bytes });
   await topic.create({ partitions: 3, replicas: 3 });
   await using load = new CheckedLoad(topic);
@@ -60,8 +60,8 @@ test("a cluster of 0.3.0 takes no new broker while it runs, and raises its level
   );
   await cluster.run(3, "this");
   await until(() => isWhole(quire).catch(() => false), "the upgraded cluster is whole");
-  await forEachKind((kind) => kind.use(site(quire, 3), 1));
+  await forEachKind((kind) => kind.use(site({ quire, connect }, 3), 1));
   await load.check(quire.topic("load", { serializer: bytes }));
-  await forEachKind((kind) => kind.check(site(quire, 1), numbers(2)));
+  await forEachKind((kind) => kind.check(site({ quire, connect }, 1), numbers(2)));
   await assert.rejects(cluster.run(3, "released"), /format 3/);
 });

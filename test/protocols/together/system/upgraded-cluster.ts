@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import type { Quire } from "quiremq";
 import { freePorts } from "../../../../src/tools/local-cluster/free-ports.ts";
 import type { FlowContext } from "../../../soak/flows/flow.ts";
 import type { ReleasedVersion } from "../../../support/released-version.ts";
@@ -12,7 +11,7 @@ export interface UpgradedCluster {
   readonly cluster: MixedCluster;
   readonly addresses: FlowContext["addresses"];
   /** Returns the addresses of a broker, with a client. */
-  readonly site: (client: Quire, nodeId: number) => Site;
+  readonly site: (client: Pick<Site, "quire" | "connect">, nodeId: number) => Site;
 }
 
 /** Creates a cluster of two releases with an object store and the listeners of the protocols. No broker runs yet. */
@@ -30,8 +29,8 @@ export async function upgradedCluster(released: ReleasedVersion): Promise<Upgrad
     ...["--tiering-store", join(folder, "store"), "--tiering-upload-after-ms", "100ms"],
     ...["--retention-check-ms", "250ms"],
   ]);
-  const site = (quire: Quire, nodeId: number): Site => ({
-    quire,
+  const site: UpgradedCluster["site"] = (client, nodeId) => ({
+    ...client,
     grpc: addressOf("grpc", nodeId),
     amqp: addressOf("amqp", nodeId),
     mqtt: addressOf("mqtt", nodeId),

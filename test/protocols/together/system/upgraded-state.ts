@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { type ConfirmChannel, connect as connectAmqp } from "amqplib";
 import kafkajs from "kafkajs";
 import { connectAsync, type IClientOptions, type MqttClient, connect as mqttClient } from "mqtt";
-import { connect, type Quire, type Topic } from "quiremq";
+import type { connect, Quire, Topic } from "quiremq";
 import { DescribeConfigsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/describe-configs.ts";
 import { IncrementalAlterConfigsClient } from "../../../../src/protocols/kafka/tools/wire-client/generated/incremental-alter-configs.ts";
 import { KafkaConnection } from "../../../../src/protocols/kafka/tools/wire-client/kafka-connection.ts";
@@ -16,6 +16,8 @@ import { untilQueue } from "../../../system/queue-workload.ts";
 /** A client, and the addresses of one running broker. */
 export interface Site extends Readonly<Record<"grpc" | "amqp" | "mqtt" | "kafka", string>> {
   readonly quire: Quire;
+  /** Of the same release as `quire`. */
+  readonly connect: typeof connect;
 }
 
 interface Kind {
@@ -150,15 +152,15 @@ const users: Kind = {
       add: [{ principal: `user:${USER.user}`, operation: "all", resource: "topic", name: "notes*" }],
     });
   },
-  async use({ grpc }, round) {
+  async use({ grpc, connect }, round) {
     await using ada = await connect({ brokers: [grpc], ...CLIENT_OPTIONS, ...USER });
     await ada.topic("notes").send(round);
   },
-  async change({ grpc }) {
+  async change({ grpc, connect }) {
     await using ada = await connect({ brokers: [grpc], ...CLIENT_OPTIONS, ...USER });
     await ada.topic("notes").schedule("yearly", -1, { cron: "0 0 29 2 *" });
   },
-  async check({ grpc }, rounds) {
+  async check({ grpc, connect }, rounds) {
     await using ada = await connect({ brokers: [grpc], ...CLIENT_OPTIONS, ...USER });
     assert.deepEqual(await valuesOf(ada.topic("notes")), rounds);
     await assert.rejects(ada.topic("other").create(), { reason: "PERMISSION_DENIED" });
