@@ -17,7 +17,7 @@ export class MixedCluster implements AsyncDisposable {
   readonly #releasedProgram: string;
   readonly #flagsOf: FlagsOf;
   readonly #running = new Map<number, BrokerProcess>();
-  /** All that the brokers have printed. */
+  /** All that the brokers have printed. Each line begins with the node id. */
   output = "";
 
   constructor(ports: readonly number[], releasedProgram: string, flagsOf: FlagsOf = () => []) {
@@ -45,7 +45,7 @@ export class MixedCluster implements AsyncDisposable {
       ],
       brokersOnMachine: NODE_IDS.length,
       logFile: join(this.folder, `broker-${nodeId}.log`),
-      onLine: (line) => (this.output += `${line}\n`),
+      onLine: (line) => (this.output += `${nodeId}: ${line}\n`),
       ...(version === "released" && { program: this.#releasedProgram }),
     });
     this.#running.set(nodeId, broker);

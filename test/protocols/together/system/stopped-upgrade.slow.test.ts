@@ -55,7 +55,7 @@ test("a cluster of 0.3.0 takes no new broker while it runs, and raises its level
   // A broker that was forgotten gets no link, and learns the remedy.
   await cluster.run(3, "released");
   await until(
-    () => /"nodeId":3.*broker 3 runs a release that supports only/.test(cluster.output),
+    () => /^3: .*broker 3 runs a release that supports only/m.test(cluster.output),
     "broker 3 is refused",
   );
   await cluster.run(3, "this");

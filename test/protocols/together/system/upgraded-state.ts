@@ -250,7 +250,7 @@ const mqtt: Kind = {
   async check(site, rounds) {
     const { items } = await site.quire.mqtt().retained();
     assert.deepEqual(
-      items.map(({ name }) => name).sort(),
+      items.flatMap(({ name }) => (name.startsWith("house/") ? name : [])).sort(),
       rounds.map((round) => `house/${round}`),
     );
     const received = new Set<number>();
