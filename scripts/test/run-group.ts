@@ -9,7 +9,6 @@
 import { createRequire } from "node:module";
 import type { TestContext, TestOptions } from "node:test";
 import { pathToFileURL } from "node:url";
-import { setFlagsFromString } from "node:v8";
 
 type Body = (t: TestContext) => void | Promise<void>;
 type TestArguments = [name: string, body: Body] | [name: string, options: TestOptions, body: Body];
@@ -28,25 +27,12 @@ export interface Group {
 
 const HOOKS = ["before", "after", "beforeEach", "afterEach"] as const;
 
-/**
- * Most code of a test runs too briefly to repay V8's optimizing compiler, which would take a third of the CPU time. It
- * therefore starts three times later, and inlines little. The bytecode stays, because the next file needs it again.
- * Later versions of Node lack the first flag.
- */
-const FLAGS_OF_NODE_20 = [
-  "--interrupt-budget=200000",
-  "--max-inlined-bytecode-size-cumulative=100",
-  "--no-flush-bytecode",
-];
-
 /** Not imported, because the first import fixes the named exports for the whole process. */
 const nodeTest: typeof import("node:test") = createRequire(import.meta.url)("node:test");
 
 let collecting: Declarations | undefined;
 
 export function runGroup({ files, timeoutMsPerFile }: Group): void {
-  if (process.versions.node.startsWith("20.")) for (const flag of FLAGS_OF_NODE_20) setFlagsFromString(flag);
-
   let failFile: (error: unknown) => void = () => undefined;
   // Between files, `node:test` reports these errors itself.
   for (const event of ["uncaughtException", "unhandledRejection"]) process.on(event, (error) => failFile(error));
