@@ -94,6 +94,8 @@ packages_publishing() {
 }
 
 packages_last-release() {
+  install_debian chromium curl jq ruby
+  command -v php > /dev/null || apt_install php-cli
   install_postgresql
   node scripts/releases.mjs "$@"
 }

@@ -20,7 +20,8 @@ export function steadyClusters(released: Starter): Starter {
     async start(options = {}) {
       const { brokers = 3 } = options;
       // The brokers would share the default HTTP port.
-      const flags = ["--timing-election-timeout-ms", "60s", "--http-listen", "off", ...(options.flags ?? [])];
+      const httpFlags = options.http ? [] : ["--http-listen", "off"];
+      const flags = ["--timing-election-timeout-ms", "60s", ...httpFlags, ...(options.flags ?? [])];
       const addresses: Record<string, string[]> = {};
       for (const protocol of ["amqp", "mqtt", "rocketmq"] as const) {
         if (!options[protocol]) continue;
