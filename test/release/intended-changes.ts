@@ -21,4 +21,19 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     fails: /Missing expected rejection/,
     reason: "only brokers below level 11 ignore filters, and their clusters are refused altogether",
   },
+  {
+    test: "a server starts with handlers and options that it has to ignore",
+    fails: /share one worker, but differ in retries/,
+    reason: "such a Nest application is refused; the warning only served those of 0.2.0",
+  },
+  {
+    test: "NaN, Infinity and an invalid Date are sent as null",
+    fails: /the number NaN cannot be written as JSON/,
+    reason: "these values are refused; the warning only served programs of 0.2.0",
+  },
+  {
+    test: "with QUIRE_JSON_STRINGS=raw",
+    fails: /QUIRE_JSON_STRINGS=raw is not supported/,
+    reason: "the variable is removed",
+  },
 ];
