@@ -94,7 +94,7 @@ test("a named step runs alone, and a suite is no step", { skip }, () => {
 
 test("a suite gets its options, or refuses them", { skip }, () => {
   assert.match(runSuite(["clients", "amqp", "--only", "pika"]).stdout, /^node \S+ --install --only pika $/m);
-  assert.match(runSuite(["mutants", "storage", "--seeds=5"]).stdout, /^node \S+ --part=storage --seeds=5 $/m);
+  assert.match(runSuite(["mutants", "storage", "--seeds=5"]).stdout, /mutants.ts --part=storage --seeds=5 $/m);
   assert.match(runSuite(["soak", ""]).stdout, /^node \S+ --minutes=60 $/m);
   assert.match(runSuite(["soak", "", "--minutes", "5"]).stdout, /^node \S+ --minutes 5 $/m);
   for (const [args, message] of [
