@@ -130,8 +130,7 @@ test("lists in a pipe have every topic and group, under the names that all calls
     (await clients.quire.queues()).map(({ group, topic }) => `${group} ${topic}`),
   );
   assert.match((await run("top", "queues", "--once")).stdout, /^amqp\S* +amqp\.shop\.Bob/m);
-  assert.match((await run("queue", "describe", "orders")).stdout, /^group +amqp\S*\ntopic +orders\nAMQP queue /);
-  assert.match(await onScreen("queue", "describe", "orders"), /^AMQP queue +orders in \/\ngroup /);
+  assert.match((await run("queue", "describe", "orders")).stdout, /^AMQP queue +orders in \/\ngroup +amqp\S*\ntopic /);
 });
 
 test("the pages of statistics can be sorted by the names of users", async () => {
