@@ -1,3 +1,4 @@
+import { isUpgraded } from "../core/storage/identity.ts";
 import type { PublicServer } from "../api/server.ts";
 import { describeDisk } from "../base/cluster/disk-health.ts";
 import { addressFields } from "../base/cluster/listener-addresses.ts";
@@ -270,7 +271,7 @@ export class BrokerNode {
   /** Opens all replicas on this broker's disk, and then serves clients. */
   async start(gate: GateOptions): Promise<void> {
     const { config, membership, self, listeners, disk, ports, logger } = this.#context;
-    const { metadata, view, network, replicas, controlPlane, clientServer, rollback } = this.parts;
+    const { view, network, replicas, controlPlane, clientServer, rollback } = this.parts;
     await rollback.start();
     announceDisk(this.#context, view, network);
     this.parts.linkMonitor.start();
@@ -313,20 +314,22 @@ export class BrokerNode {
 
   /** Below `FEATURE_LEVEL_MIN`, only the replica of the metadata and the registration run. */
   async #passGate(gate: GateOptions): Promise<void> {
-    const { view, controlPlane } = this.parts;
+    const { view, metadata, controlPlane } = this.parts;
     const { disk } = this.#context;
-    if (view.featureLevel < FEATURE_LEVEL_MIN) {
+    const level = (): number => metadata.state.sections.featureLevel.level;
+    // After a crash, the applied metadata can be older than the rise, and a quorum may be out of reach.
+    if (!isUpgraded(disk.folder.identity) && level() < FEATURE_LEVEL_MIN) {
       const registration = createRegistration(this.#context, this.parts);
       const checkInterruption = (): void => {
         gate.checkInterruption();
         // Only a broker that has started can reopen its folder.
         if (disk.monitor.failure !== undefined) throw disk.monitor.failure;
       };
-      await awaitFeatureLevel({ view, admin: controlPlane.controller }, { ...gate, checkInterruption }).finally(() =>
+      await awaitFeatureLevel({ view, level, admin: controlPlane.controller }, { ...gate, checkInterruption }).finally(() =>
         registration.stop(),
       );
     }
-    await disk.folder.raiseFormat();
+    await disk.folder.markUpgraded(view.clusterId);
   }
 
   /** Moves leaderships to other brokers, waits a limited time for running requests, and stops all parts. */

@@ -34,7 +34,7 @@ import { refusePendingRecovery } from "./pending-recovery.ts";
 import { recordDurations } from "./record-durations.ts";
 import { type BrokerRun, ReopeningBroker, type RunOptions } from "./reopening-broker.ts";
 import type { RunningBroker } from "./running-broker.ts";
-import { awaitOlderBrokersStopped, stoppedWhileWaiting } from "./upgrade-gate.ts";
+import { awaitOlderClusterStopped, stoppedWhileWaiting } from "./upgrade-gate.ts";
 
 export interface StartOptions {
   readonly logger?: Logger;
@@ -117,7 +117,7 @@ async function startRun(config: Config, options: StartOptions & RunOptions): Pro
     undo.push(async () => peerClient.close());
     const formationPeers = new GrpcFormationPeers(peerClient);
     const gate = { config, network: formationPeers, clock, logger, checkInterruption };
-    await awaitOlderBrokersStopped(ports.files, gate);
+    await awaitOlderClusterStopped({ files: ports.files, peerClient }, gate);
     const { audit, close: closeAudit } = await openAudit(config, clock, logger);
     undo.push(closeAudit);
     const disk = await openDisk({ config, ports, logger, metrics, scheduler, formerMonitor: former?.monitor });

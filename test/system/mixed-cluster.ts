@@ -1,3 +1,4 @@
+import type { ReleasedVersion } from "../support/released-version.ts";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -31,25 +32,29 @@ export class MixedCluster implements AsyncDisposable {
   }
 
   /** Starts a broker, after its previous run has stopped. */
-  async run(nodeId: number, version: "released" | "this"): Promise<void> {
+  async run(nodeId: number, version: "released" | "this" | ReleasedVersion): Promise<void> {
     await this.stop(nodeId);
-    const peers = NODE_IDS.map((id) => `${id}@${this.#peerAddress(id)}`).join(",");
     const broker = new BrokerProcess({
       nodeId,
       address: this.#address(nodeId),
-      flags: [
-        ...["--node-id", String(nodeId), "--data-folder", this.dataFolderOf(nodeId), "--peers", peers],
-        ...["--listen", this.#address(nodeId), "--peer-listen", this.#peerAddress(nodeId)],
-        ...["--log-format", "json", "--http-listen", "off"],
-        ...this.#flagsOf(nodeId, this.folder),
-      ],
+      flags: this.flagsOf(nodeId),
       brokersOnMachine: NODE_IDS.length,
       logFile: join(this.folder, `broker-${nodeId}.log`),
       onLine: (line) => (this.output += `${nodeId}: ${line}\n`),
-      ...(version === "released" && { program: this.#releasedProgram }),
+      ...(version !== "this" && { program: version === "released" ? this.#releasedProgram : version.program }),
     });
     this.#running.set(nodeId, broker);
     await broker.start();
+  }
+
+  flagsOf(nodeId: number): string[] {
+    const peers = NODE_IDS.map((id) => `${id}@${this.#peerAddress(id)}`).join(",");
+    return [
+      ...["--node-id", String(nodeId), "--data-folder", this.dataFolderOf(nodeId), "--peers", peers],
+      ...["--listen", this.#address(nodeId), "--peer-listen", this.#peerAddress(nodeId)],
+      ...["--log-format", "json", "--http-listen", "off"],
+      ...this.#flagsOf(nodeId, this.folder),
+    ];
   }
 
   dataFolderOf(nodeId: number): string {

@@ -84,6 +84,8 @@ async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise
     import("../../node/broker.ts"),
     import("../../node/broker-ports.ts"),
   ]);
+  // A broker that waits for its upgrade, or reopens its data folder, has no socket that keeps this process running.
+  const release = holdProcess();
   try {
     const ports = {
       ...systemPorts,
@@ -103,6 +105,7 @@ async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise
     if (isSupervised && config.sharePorts) reportServing(broker);
     await runUntilStopped(broker, stop.requested, logger);
   } finally {
+    release();
     await server.stop();
   }
 }
@@ -114,13 +117,11 @@ async function runUntilStopped(
   logger: Logger,
 ): Promise<void> {
   tellParent({ kind: "ready" });
-  // A broker that reopens its data folder has no socket that would keep this process running.
-  const release = holdProcess();
   const failure = await Promise.race([broker.failed, stopRequested]);
   if (failure === undefined) logger.info({}, "stopping");
   else if (isRemoval(failure)) reportRemoval(failure, logger);
   else logger.error({ error: failure }, "the broker cannot continue");
-  await broker.stop().finally(release);
+  await broker.stop();
   logger.info({}, "stopped");
   if (failure !== undefined && !isRemoval(failure)) throw failure;
 }

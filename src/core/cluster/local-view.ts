@@ -1,7 +1,7 @@
 import { SortedByName } from "../../base/algorithms/sorted-by-name.ts";
 import type { DiskHealth } from "../../base/cluster/disk-health.ts";
 import type { LinkHealth } from "../../base/cluster/link-health.ts";
-import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
+import { FEATURE_LEVEL_MIN, NEWEST_FEATURE_LEVEL } from "../../base/feature-level.ts";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.ts";
 import type { Clock } from "../../base/ports.ts";
 import type { Lane } from "../../base/scheduler/scheduler.ts";
@@ -168,7 +168,7 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   get featureLevel(): number {
-    return this.#metadata().featureLevel.level;
+    return Math.max(this.#metadata().featureLevel.level, FEATURE_LEVEL_MIN);
   }
 
   featureLevelOf(nodeId: NodeId): number | undefined {

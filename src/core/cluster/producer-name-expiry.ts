@@ -70,7 +70,7 @@ export class ProducerNameExpiry {
   }
 
   async #check(): Promise<void> {
-    const { sections, time, logger } = this.#options;
+    const { time, logger } = this.#options;
     const now = time.now();
     const isTimeKnown = now.earliestMs > 0;
     if (this.#busy || !isTimeKnown) return;

@@ -199,7 +199,7 @@ export interface ClusterView {
    * Broken links count only with `clients.failFast`, because they may return in time, and some clients repeat nothing.
    */
   readonly endsWaits: boolean;
-  /** The cluster's feature level, which every broker supports. It never decreases. */
+  /** The cluster's feature level. At least `FEATURE_LEVEL_MIN`, also while this broker replays older metadata. */
   readonly featureLevel: number;
   /** The users, rules and quotas. They may be out of date while the view is not ready. */
   readonly access: IdentityView;

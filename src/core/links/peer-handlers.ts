@@ -110,7 +110,12 @@ export function createPeerHandlers(options: PeerHandlersOptions): Handlers<PeerS
       }),
     ReportMoves: (call, done) =>
       answer(done, async () => ({ reports: options.moves()?.report(call.request.replicaSetIds) ?? [] })),
-    ReportStatistics: (call, done) => answer(done, () => statisticsOf(options).report(call.request.after)),
+    ReportStatistics: (call, done) => answer(done, async () => {
+        const { after } = call.request;
+        // A broker of release 0.5.0 sends none while it replays old metadata.
+        if (after === null) throw new QuireError("NOT_READY", "the request has no cursor", { retryAfterMs: 200 });
+        return await statisticsOf(options).report(after);
+      }),
     ReportRows: (call, done) => answer(done, async () => statisticsOf(options).rows(call.request)),
     ReportPartitions: (call, done) =>
       answer(done, async () => ({ partitions: statisticsOf(options).partitions(call.request) })),

@@ -167,11 +167,13 @@ export class DataFolder {
   }
 
   /**
-   * Gives the folder the newest format. Resolves when that is on disk. Releases that do not know the format refuse the
-   * folder from then on. Idempotent.
+   * Notes that the cluster has `FEATURE_LEVEL_MIN`, and gives the folder the newest format. Resolves when that is on
+   * disk. Releases that do not know the format refuse the folder from then on. Idempotent.
    */
-  raiseFormat(): Promise<void> {
-    return this.#change((identity) => withFormat(identity, NEWEST_DATA_FORMAT));
+  markUpgraded(clusterId: string): Promise<void> {
+    return this.#change((identity) =>
+      withFormat(identity.upgradedCluster === clusterId ? identity : { ...identity, upgradedCluster: clusterId }, NEWEST_DATA_FORMAT),
+    );
   }
 
   #change(change: (identity: Identity) => Identity): Promise<void> {

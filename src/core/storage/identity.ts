@@ -22,7 +22,15 @@ export interface Identity {
   readonly incarnation: string;
   /** Absent until the broker belongs to a cluster. */
   readonly clusterId?: string;
+  /**
+   * The cluster that the broker has seen at `FEATURE_LEVEL_MIN` or above. A recovery can lower the level, and gives the
+   * cluster another id. Release 0.5.0 keeps the field without reading it.
+   */
+  readonly upgradedCluster?: string;
 }
+
+export const isUpgraded = ({ clusterId, upgradedCluster }: Identity): boolean =>
+  clusterId !== undefined && upgradedCluster === clusterId;
 
 const NAME = "identity";
 /** The key of the copy in the store, from which a damaged or missing identity file is restored. */

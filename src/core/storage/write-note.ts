@@ -21,10 +21,6 @@ interface Noted {
 const NAME = "last-write";
 const DIGITS = 16;
 
-/** Whether release 0.5.0 or a later one has used the folder. It may also have lost the file, which is optional. */
-export const hasWriteNote = async (files: Files, folder: string): Promise<boolean> =>
-  (await files.size(`${folder}/${NAME}`).catch(() => undefined)) !== undefined;
-
 /**
  * Returns how many of its synced writes the database has lost, according to the file `last-write`. Both copies of the
  * database can fall back to the same older state, for example without their `*.log` files, and then look intact.

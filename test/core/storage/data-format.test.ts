@@ -63,13 +63,13 @@ test("a folder of format 1 gets format 2 when it is opened, and format 3 for goo
   const store = new DyingStore();
   const folder = await openOld(files, store);
   assert.deepEqual(await formatsOf(files, store), [2, 2]);
-  await Promise.all([folder.raiseFormat(), folder.joinCluster("a"), folder.raiseFormat()]);
+  await Promise.all([folder.markUpgraded("a"), folder.joinCluster("a"), folder.markUpgraded("a")]);
   const { calls } = files;
-  await folder.raiseFormat();
+  await folder.markUpgraded("a");
   assert.equal(files.calls, calls, "nothing is written again");
   assert.deepEqual(await formatsOf(files, store), [3, 3]);
   const again = await open(files.restart(), store);
-  assert.deepEqual(again.identity, { formatVersion: 3, nodeId: 1, incarnation: "incarnation", clusterId: "a" });
+  assert.deepEqual(again.identity, { formatVersion: 3, nodeId: 1, incarnation: "incarnation", clusterId: "a", upgradedCluster: "a" });
 });
 
 test("a process that ends while it raises the format leaves the old one or the new one, in the file and in its copy", async () => {
@@ -81,7 +81,7 @@ test("a process that ends while it raises the format leaves the old one or the n
       const folder = await openOld(files, store);
       files.diesAfter = files.calls + diesAfter;
       let isRaised = false;
-      folder.raiseFormat().then(
+      folder.markUpgraded("a").then(
         () => {
           isRaised = true;
         },
@@ -104,7 +104,7 @@ test("the higher format counts when the identity file is lost, damaged or outdat
   for (const change of ["lost", Buffer.from("damaged"), old] as const) {
     const files = new FaultyFiles();
     const store = new DyingStore();
-    await (await openOld(files, store)).raiseFormat();
+    await (await openOld(files, store)).markUpgraded("a");
     if (change === "lost") files.lose(`${FOLDER}/identity`);
     else files.damage(`${FOLDER}/identity`, () => change);
     const next = files.restart();

@@ -32,6 +32,7 @@ export interface ScenarioClient {
 type BrokerChoices = Partial<
   Pick<
     SimBrokerOptions,
+    | "foundingLevel"
     | "founders"
     | "measures"
     | "racks"

@@ -136,8 +136,8 @@ async function register(
 const isRunning = ({ nodeId, incarnation }: BrokerInfo, view: Options["view"]): boolean =>
   nodeId === view.self || view.linkedIncarnation(nodeId) === incarnation;
 
-async function raiseFeatureLevel(leader: MetadataLeader, { view, logger }: Options): Promise<number> {
-  const before = view.featureLevel;
+async function raiseFeatureLevel(leader: MetadataLeader, { view, machine, logger }: Options): Promise<number> {
+  const before = machine.state.sections.featureLevel.level;
   if (before >= NEWEST_FEATURE_LEVEL) return before;
   // No broker serves below the minimum, so waiting for a dead one would keep the whole cluster down.
   const isUpgrade = before >= FEATURE_LEVEL_MIN;

@@ -116,7 +116,7 @@ test("of a registration and a raise at the same time, the one that is applied se
 test("the controller raises the level, and all brokers apply it", async () => {
   const cluster = await clusterOfThree(founding(1, 2, 3));
   assert.equal(await at(cluster, 1).controller.raiseFeatureLevel(), NEWEST_FEATURE_LEVEL);
-  for (const { view } of cluster.brokers.values()) assert.equal(view.featureLevel, NEWEST_FEATURE_LEVEL);
+  for (const { machine } of cluster.brokers.values()) assert.equal(machine.state.sections.featureLevel.level, NEWEST_FEATURE_LEVEL);
   const { frames } = cluster.set(METADATA_REPLICA_SET);
   const length = frames.length;
   assert.equal(await at(cluster, 1).controller.raiseFeatureLevel(), NEWEST_FEATURE_LEVEL);
@@ -161,10 +161,10 @@ test("a raise whose controller dies has an unknown outcome, and the next control
   await assert.rejects(raise, refusal("WRITE_OUTCOME_UNKNOWN"));
   const disk = await stopped;
   await cluster.elect(METADATA_REPLICA_SET, node(2));
-  assert.equal(at(cluster, 2).view.featureLevel, NEWEST_FEATURE_LEVEL, "the command had reached the other brokers");
+  assert.equal(at(cluster, 2).machine.state.sections.featureLevel.level, NEWEST_FEATURE_LEVEL, "the command had reached the other brokers");
   assert.equal(await at(cluster, 2).controller.raiseFeatureLevel(), NEWEST_FEATURE_LEVEL);
   const back = await cluster.boot(broker(1), cluster.founding.founders[0]?.replicaId ?? assert.fail(), disk);
-  assert.equal(back.view.featureLevel, NEWEST_FEATURE_LEVEL);
+  assert.equal(back.machine.state.sections.featureLevel.level, NEWEST_FEATURE_LEVEL);
 });
 
 test("a raise that never reached another broker is lost with its controller, and the next one needs only a quorum", async () => {
@@ -175,15 +175,14 @@ test("a raise that never reached another broker is lost with its controller, and
   await cluster.stop(node(1));
   await assert.rejects(raise, refusal("WRITE_OUTCOME_UNKNOWN"));
   await cluster.elect(METADATA_REPLICA_SET, node(2));
-  assert.equal(at(cluster, 2).view.featureLevel, FIRST_FEATURE_LEVEL);
+  assert.equal(at(cluster, 2).machine.state.sections.featureLevel.level, FIRST_FEATURE_LEVEL);
   assert.equal(await at(cluster, 2).controller.raiseFeatureLevel(), FEATURE_LEVEL_MIN);
 });
 
 test("a broker below the cluster's level cannot register, whether it is new or known", async () => {
   const cluster = await clusterOfThree(founding(1, 2, 3));
   const { controller } = at(cluster, 1);
-  await controller.registerBroker(broker(4), FIRST_FEATURE_LEVEL);
-  await cluster.boot(broker(4), cluster.founding.founders[0]?.replicaId ?? assert.fail());
+  await controller.registerBroker(broker(4), NEWEST_FEATURE_LEVEL);
   await controller.raiseFeatureLevel();
   for (const tooOld of [broker(5), { ...broker(2), address: "moved:9701" }])
     await assert.rejects(

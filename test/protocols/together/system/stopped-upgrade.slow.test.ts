@@ -1,12 +1,13 @@
+import { runQuire } from "../../../support/run-quire.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { bytes, connect } from "quiremq";
 import { FEATURE_LEVEL_MIN } from "../../../../src/base/feature-level.ts";
-import { type ReleasedVersion, releasedVersion } from "../../../support/released-version.ts";
-import { until } from "../../../support/until.ts";
+import { LAST_RELEASE, type ReleasedVersion, releasedVersion } from "../../../support/released-version.ts";
+import { until, WAIT_MS_MAX } from "../../../support/until.ts";
 import { CheckedLoad } from "../../../system/checked-load.ts";
-import { isWhole, NODE_IDS } from "../../../system/mixed-cluster.ts";
+import { isWhole, type MixedCluster, NODE_IDS } from "../../../system/mixed-cluster.ts";
 import { numbers } from "../../../system/queue-workload.ts";
 import { folderDigest } from "../../../tools/doctor/folder-digest.ts";
 import { upgradedCluster } from "./upgraded-cluster.ts";
@@ -14,6 +15,19 @@ import { CLIENT_OPTIONS, forEachKind } from "./upgraded-state.ts";
 
 const found = releasedVersion("0.3.0");
 const skip = typeof found === "string" && found;
+
+/** Starts broker 1 with this release like a user, without the channel to a parent, which would keep it running. */
+async function assertWaitsUnchanged(cluster: MixedCluster, reason: RegExp): Promise<void> {
+  await cluster.stop(1);
+  const before = folderDigest(cluster.dataFolderOf(1));
+  const { code, stdout, stderr } = await runQuire(["server", ...cluster.flagsOf(1)], {
+    timeoutMs: WAIT_MS_MAX,
+    onOutput: (child, output) => void (reason.test(output) && !child.killed && child.kill()),
+  });
+  assert.match(stdout, reason, stderr);
+  assert.equal(code, 0);
+  assert.deepEqual(folderDigest(cluster.dataFolderOf(1)), before);
+}
 
 test("a cluster of 0.3.0 takes no new broker while it runs, and raises its level when a quorum starts again", {
   skip,
@@ -36,13 +50,10 @@ test("a cluster of 0.3.0 takes no new broker while it runs, and raises its level
     reason: "FEATURE_LEVEL_UNSUPPORTED",
   });
 
-  await cluster.stop(1);
-  const before = folderDigest(cluster.dataFolderOf(1));
-  const waiting = assert.rejects(cluster.run(1, "this"));
-  await until(() => /level 9.*stop all its brokers/.test(cluster.output), "the new broker says why it waits");
-  await cluster.stop(1);
-  await waiting;
-  assert.deepEqual(folderDigest(cluster.dataFolderOf(1)), before);
+  await assertWaitsUnchanged(cluster, /supports only feature level 9.*stop all its brokers/);
+  const lastRelease = releasedVersion(LAST_RELEASE) as ReleasedVersion;
+  for (const nodeId of NODE_IDS) await cluster.run(nodeId, lastRelease);
+  await assertWaitsUnchanged(cluster, /serves the cluster at feature level 9.*quire cluster upgrade/);
   await cluster.run(1, "released");
   await until(() => isWhole(old).catch(() => false), "the cluster is whole again");
   await old.close();
