@@ -4,8 +4,8 @@ import { checkComments } from "./check-comments.ts";
 import { checkImports } from "./check-imports.ts";
 import { checkLineSavers } from "./check-line-savers.ts";
 import { checkLists, LISTS } from "./check-lists.ts";
-import { checkProtocolUsers } from "./check-protocol-users.ts";
 import { checkOldFormats } from "./check-old-formats.ts";
+import { checkProtocolUsers } from "./check-protocol-users.ts";
 import { checkTerms } from "./check-terms.ts";
 
 const problems = [

@@ -1,4 +1,3 @@
-import { isUpgraded } from "../core/storage/identity.ts";
 import type { PublicServer } from "../api/server.ts";
 import { describeDisk } from "../base/cluster/disk-health.ts";
 import { addressFields } from "../base/cluster/listener-addresses.ts";
@@ -17,6 +16,7 @@ import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.
 import { OwnLeaderships } from "../core/cluster/own-leaderships.ts";
 import { LinkCalls } from "../core/links/link-calls.ts";
 import { PeerStreams } from "../core/links/peer-streams.ts";
+import { isUpgraded } from "../core/storage/identity.ts";
 import type { LogSettings } from "../core/storage/log.ts";
 import type { Protocol } from "../protocols/protocol.ts";
 import type { Outcome } from "../server/routing/peer-outcome.ts";
@@ -325,8 +325,8 @@ export class BrokerNode {
         // Only a broker that has started can reopen its folder.
         if (disk.monitor.failure !== undefined) throw disk.monitor.failure;
       };
-      await awaitFeatureLevel({ view, level, admin: controlPlane.controller }, { ...gate, checkInterruption }).finally(() =>
-        registration.stop(),
+      await awaitFeatureLevel({ view, level, admin: controlPlane.controller }, { ...gate, checkInterruption }).finally(
+        () => registration.stop(),
       );
     }
     await disk.folder.markUpgraded(view.clusterId);

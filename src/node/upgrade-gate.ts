@@ -2,9 +2,7 @@
  * The two waits of a broker whose cluster comes from an earlier release. They let all other code assume
  * `FEATURE_LEVEL_MIN`, in the cluster and in every peer.
  */
-import type { PeerClient } from "../core/links/peer-client.ts";
-import { forwardingHeaders } from "../wire/forwarding.ts";
-import { clusterService } from "../wire/services.ts";
+
 import { QuireError, toQuireError } from "../base/errors.ts";
 import { FEATURE_LEVEL_MIN } from "../base/feature-level.ts";
 import { nodeId } from "../base/ids.ts";
@@ -13,9 +11,12 @@ import { delay } from "../base/waiting.ts";
 import type { FormationPeers } from "../core/cluster/formation/formation-types.ts";
 import { findOlderBroker } from "../core/cluster/formation/older-broker.ts";
 import type { ClusterAdmin, ClusterView } from "../core/cluster/view.ts";
+import type { PeerClient } from "../core/links/peer-client.ts";
 import type { Files } from "../core/storage/files.ts";
 import { isUpgraded, readIdentity } from "../core/storage/identity.ts";
 import type { Config } from "../server/config/settings.ts";
+import { forwardingHeaders } from "../wire/forwarding.ts";
+import { clusterService } from "../wire/services.ts";
 import { peersOf } from "./other-brokers.ts";
 
 const CHECK_MS = 100;
@@ -62,7 +63,9 @@ async function whyLevelTooLow(
   { address, clusterId }: { readonly address: string; readonly clusterId: string },
 ): Promise<string | undefined> {
   const call = { timeoutMs: ANSWER_MS_MAX, metadata: forwardingHeaders() };
-  const answer = await peerClient.call(address, clusterService.GetMetadata, { pageSize: 1 }, call).catch(() => undefined);
+  const answer = await peerClient
+    .call(address, clusterService.GetMetadata, { pageSize: 1 }, call)
+    .catch(() => undefined);
   const metadata = answer?.metadata;
   if (metadata?.clusterId !== clusterId || metadata.featureLevel >= FEATURE_LEVEL_MIN) return undefined;
   return (
@@ -83,10 +86,7 @@ interface GatedParts {
  * Waits until this broker has applied the rise of the cluster to `FEATURE_LEVEL_MIN`, and proposes it while it is the
  * controller.
  */
-export async function awaitFeatureLevel(
-  { view, level, admin }: GatedParts,
-  options: GateOptions,
-): Promise<void> {
+export async function awaitFeatureLevel({ view, level, admin }: GatedParts, options: GateOptions): Promise<void> {
   const { config, network } = options;
   const findObstacle = async (): Promise<string | undefined> => {
     const { controller, clusterId } = view;

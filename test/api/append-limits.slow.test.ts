@@ -71,7 +71,7 @@ test("10,000 errors, one for each partition, fit into one response with their re
 });
 
 test("job options do not make a request too large to be forwarded", async (context) => {
-  const { asked, leader, replicas } = await startPair(context);
+  const { asked, replicas } = await startPair(context);
   const records = Array(10_000).fill({ value: Buffer.alloc(170), job: { tenant: "t".repeat(128) } });
   await asked.stubs.ask("ProduceService.Append", { topic: "orders", records, byPartition: true }, patient);
   assert.equal(replicas[0]?.frames[0]?.batch.recordCount, 10_000);

@@ -8,7 +8,7 @@ import { startEdge, startPair } from "./edge-fixture.ts";
 const filter = { where: "region = 'eu'" };
 
 test("a forwarded fetch keeps its filter, and the answer confirms it", async (context) => {
-  const { asked, leader, replicas } = await startPair(context);
+  const { asked, replicas } = await startPair(context);
   replicas[0]?.add(["a", "b"]);
   const { batches, nextOffset, isFiltered } = await asked.stubs.ask("FetchService.Fetch", { topic: "orders", filter });
   assert.deepEqual([batches, nextOffset, isFiltered], [[], 2, true]);

@@ -1,9 +1,9 @@
-import type { ReleasedVersion } from "../support/released-version.ts";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Quire } from "../../src/client/index.ts";
 import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.ts";
+import type { ReleasedVersion } from "../support/released-version.ts";
 
 export const NODE_IDS = [1, 2, 3] as const;
 

@@ -5,7 +5,7 @@ import { command } from "../command-line/command.ts";
 import { missingNodeOptions } from "../machine/fit-heap.ts";
 import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.ts";
 import { jsonOption } from "../options/shared-options.ts";
-import { print, printJson, printMessage, table } from "../output/print.ts";
+import { print, printJson, table } from "../output/print.ts";
 
 export const configCommand = command({
   usage: "config",

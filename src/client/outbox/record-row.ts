@@ -1,7 +1,7 @@
 /** Converts between a record and its row. */
 import { QuireError } from "../../base/errors.ts";
 import { checkTopicName } from "../../base/names.ts";
-import { type JobOptions } from "../../base/queues/job-options.ts";
+import type { JobOptions } from "../../base/queues/job-options.ts";
 import type { WriteRequest } from "../produce/topic-writer.ts";
 import type { TextValues } from "./sql-libraries.ts";
 

@@ -80,8 +80,8 @@ function quoted(value: string): string {
 const kindOf = (value: unknown): string => Object.prototype.toString.call(value).slice("[object ".length, -1);
 
 /**
- * Checks a value whose JSON is empty or null. Its fields are left to the rules of JSON, because an object may contain a `Map`
- * that no reader needs.
+ * Checks a value whose JSON is empty or null. Its fields are left to the rules of JSON, because an object may contain
+ * a `Map` that no reader needs.
  *
  * @internal
  */

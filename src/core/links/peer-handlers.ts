@@ -110,7 +110,8 @@ export function createPeerHandlers(options: PeerHandlersOptions): Handlers<PeerS
       }),
     ReportMoves: (call, done) =>
       answer(done, async () => ({ reports: options.moves()?.report(call.request.replicaSetIds) ?? [] })),
-    ReportStatistics: (call, done) => answer(done, async () => {
+    ReportStatistics: (call, done) =>
+      answer(done, async () => {
         const { after } = call.request;
         // A broker of release 0.5.0 sends none while it replays old metadata.
         if (after === null) throw new QuireError("NOT_READY", "the request has no cursor", { retryAfterMs: 200 });

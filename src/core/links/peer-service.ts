@@ -73,7 +73,10 @@ export type PeerService = {
     { readonly replicaSetIds: readonly ReplicaSetId[] },
     { readonly reports: readonly MoveReport[] }
   >;
-  readonly ReportStatistics: UnaryMethod<{ readonly after: RowsCursor | null }, BrokerReport & { readonly rows: RowsPage }>;
+  readonly ReportStatistics: UnaryMethod<
+    { readonly after: RowsCursor | null },
+    BrokerReport & { readonly rows: RowsPage }
+  >;
   readonly ReportRows: UnaryMethod<RowsCursor, RowsPage>;
   readonly ReportPartitions: UnaryMethod<PartitionsQuery, { readonly partitions: readonly PartitionReport[] }>;
   readonly ReportHistory: UnaryMethod<HistoryQuery, { readonly subjects: readonly SubjectValues[] }>;

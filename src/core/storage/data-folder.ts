@@ -172,7 +172,10 @@ export class DataFolder {
    */
   markUpgraded(clusterId: string): Promise<void> {
     return this.#change((identity) =>
-      withFormat(identity.upgradedCluster === clusterId ? identity : { ...identity, upgradedCluster: clusterId }, NEWEST_DATA_FORMAT),
+      withFormat(
+        identity.upgradedCluster === clusterId ? identity : { ...identity, upgradedCluster: clusterId },
+        NEWEST_DATA_FORMAT,
+      ),
     );
   }
 

@@ -112,7 +112,7 @@ export async function append(
   request: PartitionAppend,
   context: CallContext,
 ): Promise<WrittenRecords> {
-  const { view, dataPlane, transactions, forwarder, forwardedBytes } = routing;
+  const { view, dataPlane, forwarder, forwardedBytes } = routing;
   const { topic, topicId, partition, routedBy, acks, batch, records, isTransactional } = request;
   const jobs = records.some(({ job }) => job != null) ? jobsOf(records) : undefined;
   return await forwarder.run<WrittenRecords>(context, {

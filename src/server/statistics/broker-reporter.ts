@@ -11,7 +11,7 @@ import type {
   PartitionReport,
   PartitionsQuery,
   RowsCursor,
-RowsPage,
+  RowsPage,
   SecurityReport,
 } from "../../core/links/broker-report.ts";
 import type { StuckClient } from "../observe/stuck-clients.ts";

@@ -1,4 +1,3 @@
-import { assert } from "../../base/assert.ts";
 import { QuireError } from "../../base/errors.ts";
 import type { Clock } from "../../base/ports.ts";
 import type { Lane } from "../../base/scheduler/scheduler.ts";

@@ -35,12 +35,13 @@ const codecs: { [name in Name]?: SmallCodec } = {
       zlib.zstdDecompressSync(onlyFrame(body, maxOutputLength), { maxOutputLength, chunkSize }),
   },
 };
-let loadingSnappy: Promise<void> | undefined;
+let isSnappyRequested = false;
 
 /** Returns undefined while snappy is being loaded, and if this process lacks it. */
 export function smallCodec(name: Name): SmallCodec | undefined {
-  if (name === "snappy") {
-    loadingSnappy ??= loadSnappy().then(
+  if (name === "snappy" && !isSnappyRequested) {
+    isSnappyRequested = true;
+    loadSnappy().then(
       (codec) => {
         codecs.snappy = codec;
       },

@@ -69,7 +69,13 @@ test("a folder of format 1 gets format 2 when it is opened, and format 3 for goo
   assert.equal(files.calls, calls, "nothing is written again");
   assert.deepEqual(await formatsOf(files, store), [3, 3]);
   const again = await open(files.restart(), store);
-  assert.deepEqual(again.identity, { formatVersion: 3, nodeId: 1, incarnation: "incarnation", clusterId: "a", upgradedCluster: "a" });
+  assert.deepEqual(again.identity, {
+    formatVersion: 3,
+    nodeId: 1,
+    incarnation: "incarnation",
+    clusterId: "a",
+    upgradedCluster: "a",
+  });
 });
 
 test("a process that ends while it raises the format leaves the old one or the new one, in the file and in its copy", async () => {

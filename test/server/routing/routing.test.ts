@@ -143,7 +143,7 @@ for (const [name, change] of [
 }
 
 test("a read of a copy that has waited long follows its partition to a new leader, and waits there only for the rest of its time", async (testContext) => {
-  const { asked, leader, replicas } = linkBrokers(testContext);
+  const { asked, replicas } = linkBrokers(testContext);
   const localRead = testContext.mock.method(asked.dataPlane, "readCopy");
   const longCall = ownCall(() => 60_000);
   const reading = readCopy(

@@ -24,7 +24,11 @@ export class RollbackStage {
     [this.witness, this.victim, this.absent] = scenario.brokers as [SimBroker, SimBroker, SimBroker];
   }
 
-  static run(script: (stage: RollbackStage) => Promise<void>, seed = 1, more: { foundingLevel?: number } = {}): Promise<void> {
+  static run(
+    script: (stage: RollbackStage) => Promise<void>,
+    seed = 1,
+    more: { foundingLevel?: number } = {},
+  ): Promise<void> {
     const choices = { seed, journalBytesMax: 1_024, smallLogBytesMax: 8_192, measures: true, mayRefuseFolder: true };
     return Scenario.run(
       async (scenario, { quire }) => {

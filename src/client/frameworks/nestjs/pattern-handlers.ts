@@ -57,7 +57,11 @@ export class PatternHandlers {
   }
 }
 
-/** The handlers of a pattern share one worker, so an option of one applies to all. @throws QuireError INVALID_SETTING */
+/**
+ * The handlers of a pattern share one worker, so an option of one applies to all.
+ *
+ * @throws QuireError INVALID_SETTING
+ */
 function commonOptions(pattern: string, handlers: readonly MessageHandler[]): Record<string, unknown> {
   const options: Record<string, unknown> = {};
   for (const { extras } of handlers) {

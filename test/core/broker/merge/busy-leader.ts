@@ -9,7 +9,7 @@ import { AT, fixture } from "../fixture.ts";
 /** A leader that is writing an entry with the record at offset 0. Its rounds do not wait for the end of the turn. */
 export function busyLeader(change: Partial<DataPlaneOptions> = {}) {
   const scene = fixture(change);
-  const { dataPlane, replica, view, clock } = scene;
+  const { dataPlane, replica, clock } = scene;
   clock.soon = (run) => run();
   replica.commitsAtOnce = false;
   dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch: batchOf(["first"]) }, () => {});

@@ -23,7 +23,7 @@ function overloaded(hasGroup: boolean): (priority: number) => QuireError | undef
     settings: defaultQueueSettings(AT.topic, "workers"),
   };
   queues.restore({ queues: { nextId: 2, version: 1, groups: hasGroup ? [group] : [], schedules: [] } });
-  const { dataPlane, view, replica } = fixture({ queues: () => queues, inflightBytesMax: 100 * BATCH.body.length });
+  const { dataPlane, replica } = fixture({ queues: () => queues, inflightBytesMax: 100 * BATCH.body.length });
   replica.commitsAtOnce = false;
   return (priority) => {
     let refusal: QuireError | undefined;

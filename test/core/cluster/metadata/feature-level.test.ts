@@ -116,7 +116,8 @@ test("of a registration and a raise at the same time, the one that is applied se
 test("the controller raises the level, and all brokers apply it", async () => {
   const cluster = await clusterOfThree(founding(1, 2, 3));
   assert.equal(await at(cluster, 1).controller.raiseFeatureLevel(), NEWEST_FEATURE_LEVEL);
-  for (const { machine } of cluster.brokers.values()) assert.equal(machine.state.sections.featureLevel.level, NEWEST_FEATURE_LEVEL);
+  for (const { machine } of cluster.brokers.values())
+    assert.equal(machine.state.sections.featureLevel.level, NEWEST_FEATURE_LEVEL);
   const { frames } = cluster.set(METADATA_REPLICA_SET);
   const length = frames.length;
   assert.equal(await at(cluster, 1).controller.raiseFeatureLevel(), NEWEST_FEATURE_LEVEL);
@@ -161,7 +162,11 @@ test("a raise whose controller dies has an unknown outcome, and the next control
   await assert.rejects(raise, refusal("WRITE_OUTCOME_UNKNOWN"));
   const disk = await stopped;
   await cluster.elect(METADATA_REPLICA_SET, node(2));
-  assert.equal(at(cluster, 2).machine.state.sections.featureLevel.level, NEWEST_FEATURE_LEVEL, "the command had reached the other brokers");
+  assert.equal(
+    at(cluster, 2).machine.state.sections.featureLevel.level,
+    NEWEST_FEATURE_LEVEL,
+    "the command had reached the other brokers",
+  );
   assert.equal(await at(cluster, 2).controller.raiseFeatureLevel(), NEWEST_FEATURE_LEVEL);
   const back = await cluster.boot(broker(1), cluster.founding.founders[0]?.replicaId ?? assert.fail(), disk);
   assert.equal(back.machine.state.sections.featureLevel.level, NEWEST_FEATURE_LEVEL);

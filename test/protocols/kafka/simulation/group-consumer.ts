@@ -90,7 +90,6 @@ export class GroupConsumer implements Owner, Disposable {
     const polled = this.#membership.hasLapsed ? undefined : await this.#fetcher.poll();
     if (polled === undefined) return undefined;
     this.#advanced.add(polled.position.partition);
-    const { stage } = this.#kafka.life;
     return polled;
   }
 

@@ -156,7 +156,7 @@ function listenerOf(stage: Stage, reading: Reading, figure: string): Listener {
 }
 
 /** A device that is offline for most of the time, and in half of the runs two more that share a subscription. */
-export function persistentSessions(stage: Stage, { random, has }: FeatureContext): Cast {
+export function persistentSessions(stage: Stage, { random }: FeatureContext): Cast {
   const readings: Reading[] = [];
   const devicesOf = (names: readonly string[], filter: string, order: Guarantee["order"], figure: string) => {
     const reading = stage.ledger.reading(`MQTT ${filter}`, { ...SUBSCRIBER, order, delivery: "at least once" });

@@ -1,10 +1,10 @@
-import { runQuire } from "../../../support/run-quire.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { bytes, connect } from "quiremq";
 import { FEATURE_LEVEL_MIN } from "../../../../src/base/feature-level.ts";
 import { LAST_RELEASE, type ReleasedVersion, releasedVersion } from "../../../support/released-version.ts";
+import { runQuire } from "../../../support/run-quire.ts";
 import { until, WAIT_MS_MAX } from "../../../support/until.ts";
 import { CheckedLoad } from "../../../system/checked-load.ts";
 import { isWhole, type MixedCluster, NODE_IDS } from "../../../system/mixed-cluster.ts";
@@ -65,10 +65,7 @@ test("a cluster of 0.3.0 takes no new broker while it runs, and raises its level
 
   // A broker that was forgotten gets no link, and learns the remedy.
   await cluster.run(3, "released");
-  await until(
-    () => /^3: .*broker 3 runs a release that supports only/m.test(cluster.output),
-    "broker 3 is refused",
-  );
+  await until(() => /^3: .*broker 3 runs a release that supports only/m.test(cluster.output), "broker 3 is refused");
   await cluster.run(3, "this");
   await until(() => isWhole(quire).catch(() => false), "the upgraded cluster is whole");
   await forEachKind((kind) => kind.use(site({ quire, connect }, 3), 1));

@@ -138,7 +138,7 @@ export class TenantGate implements TenantObserver {
     const claimRows = Math.min(rowsMax - timeRows, this.#ledger.changes);
     const claims = this.#ledger.report(claimRows, this.#waitlists);
     session.owedClaims -= claimRows;
-    const { partition, term, services } = this.#owner.partition;
+    const { partition, term } = this.#owner.partition;
     this.#expectsAnswer = false;
     session.unanswered = {
       partition,

@@ -8,8 +8,6 @@ import { ServedGroupState } from "../../../../../src/core/broker/queues/state/se
 import { UNTRIED } from "../../../../../src/core/broker/queues/state/tried-jobs.ts";
 import { amqpGroup } from "../message-limits/amqp-group.ts";
 
-const NO_JOB = { dueMs: 0, expiresMs: 0, key: 0, tenant: 0, jobId: "", uniqueUntilMs: 0, isDuplicate: false };
-
 test("a new leader hands out marked and unmarked messages in the order of the log, requeued ones included", async () => {
   const group = await amqpGroup({});
   for (const body of ["a", "b", "c", "d", "e", "f"])

@@ -1,20 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ownCall } from "../../../../../src/base/call-context.ts";
 import { Publisher } from "../../../../../src/protocols/mqtt/service/host/publisher.ts";
-import type { HostParts, SessionParts } from "../../../../../src/protocols/mqtt/service/host/session-parts.ts";
-import { SubscriptionRoom } from "../../../../../src/protocols/mqtt/service/host/subscription-room.ts";
-import { importUsers } from "../../../../../src/protocols/mqtt/service/import-users.ts";
-import { setMappings } from "../../../../../src/protocols/mqtt/service/mappings/change-mappings.ts";
-import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.ts";
+import type { SessionParts } from "../../../../../src/protocols/mqtt/service/host/session-parts.ts";
 
 test("the PUBRELs of one read share a step", async () => {
-    const requests: string[] = [];
-    const line = { ask: (_connectionId: number, request: object) => requests.push(JSON.stringify(request)) };
-    const session = { isStored: true, line };
-    const publisher = new Publisher(session as unknown as SessionParts);
-    for (const packetId of [1, 2]) publisher.release(packetId, () => {});
-    await Promise.resolve();
+  const requests: string[] = [];
+  const line = { ask: (_connectionId: number, request: object) => requests.push(JSON.stringify(request)) };
+  const session = { isStored: true, line };
+  const publisher = new Publisher(session as unknown as SessionParts);
+  for (const packetId of [1, 2]) publisher.release(packetId, () => {});
+  await Promise.resolve();
   assert.deepEqual(requests, ['{"kind":"release","packetId":1,"more":[2]}']);
 });
 

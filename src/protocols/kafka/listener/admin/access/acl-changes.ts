@@ -1,6 +1,6 @@
 /** Decides which rules a request adds or removes. No decision allows more than the request asks for. */
 
-import { type AccessRule } from "../../../../../base/access/access.ts";
+import type { AccessRule } from "../../../../../base/access/access.ts";
 import { holderOf } from "../../../../../base/access/principals.ts";
 import { QuireError } from "../../../../../base/errors.ts";
 import { ANONYMOUS_USER } from "../../../../../base/settings/listener-security.ts";
