@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { lineAsker, type Program, runProgram } from "./programs.ts";
 
-const JAVA_VERSION_MIN = 17;
+const JAVA_VERSION_MIN = 25;
 
 export function missingJava(): string | undefined {
   const version = Number(

@@ -11,7 +11,7 @@ import { runSuites } from "../support/outside-clients/run-suites.ts";
 import { RabbitmqNode } from "./rabbitmq/rabbitmq-node.ts";
 import { sourceOf } from "./source-of.ts";
 
-const NEST = "12.6.3";
+const NEST = "12.9.0";
 const POM = sourceOf("java/pom.xml");
 const RABBITMQ = condaPackage("rabbitmq-server", "4.2.5");
 
@@ -29,14 +29,14 @@ await runSuites("AMQP", import.meta.url, {
       `@nestjs/microservices@${NEST}`,
       `@nestjs/core@${NEST}`,
       "amqp-connection-manager@5.0.1",
-      "amqplib@2.4.4",
+      "amqplib@2.4.6",
     ),
     "nestjs",
   ],
   pika: [pythonPackages("pika==1.5.2"), "pika"],
   "aio-pika": [pythonPackages("aio-pika==10.2.11"), "aio-pika"],
   celery: [pythonPackages("celery==5.7.0"), "celery"],
-  spring: [mavenJars(POM, "spring-rabbit", "4.1.0", sourceOf("java/SpringDriver.java")), "spring"],
+  spring: [mavenJars(POM, "spring-rabbit", "4.2.1", sourceOf("java/SpringDriver.java")), "spring"],
   "perf-test": [mavenJars(POM, "perf-test", "2.22.1"), "perf-test"],
   "amqp091-go": [
     goDriver(sourceOf("go"), "amqp091-go", "-tags", "integration", "github.com/rabbitmq/amqp091-go"),

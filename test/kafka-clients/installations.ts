@@ -58,5 +58,5 @@ export const CLIENTS = {
   "old-sarama": goDriver(sourceOf("go-old"), "sarama"),
   faust: pythonPackages("faust-streaming==0.15.6", "aiokafka==0.15.0"),
   kafkajs: ownDependency("kafkajs"),
-  platformatic: nodePackages("@platformatic/kafka@1.35.0"),
+  platformatic: nodePackages("@platformatic/kafka@2.20.0"),
 } as const satisfies Record<string, Installation>;

@@ -51,7 +51,7 @@ await runSuites("MQTT", import.meta.url, {
   ],
   original: [withMosquitto(condaPackage("rabbitmq-server", "4.2.5")), "original"],
   bridge: [MOSQUITTO, "bridge"],
-  "node-red": [withMosquitto(nodePackages("node-red@4.1.18")), "node-red"],
+  "node-red": [withMosquitto(nodePackages("node-red@5.0.12")), "node-red"],
   homeassistant: [withMosquitto(homeAssistant), "home-assistant"],
   sparkplug: [withMosquitto(nodePackages("sparkplug-client@3.2.4")), "sparkplug"],
   exporter: [withMosquitto(pythonPackages("mqtt-exporter==1.12.1")), "exporter"],

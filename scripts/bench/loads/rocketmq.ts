@@ -34,7 +34,7 @@ const CLIENTS = {
   "rocketmq-remoting": {
     pom: "remoting/java/pom.xml",
     name: "rocketmq-client",
-    version: "5.3.2",
+    version: "5.5.1",
     program: "RemotingLoad",
   },
 };

@@ -13,8 +13,9 @@ const REDIS = "/usr/bin/redis-server";
 const withoutCosts: Meter = async (work) => (await work()).figures;
 
 /** Installs a peer's client outside the project, which does not depend on it. */
-const install = (client: string): string =>
-  cachedFolder(client, 'npm install --silent --ignore-scripts --prefix . "$1"', [client]);
+const install = (client: string, ...peers: readonly string[]): string =>
+  cachedFolder(client, 'npm install --silent --ignore-scripts --prefix . "$@"', [client, ...peers]);
+const installBullmq = (): string => install("bullmq@6", "ioredis");
 
 function checkInstalled(program: string, debianPackage: string): void {
   if (!existsSync(program)) throw new Error(`the peer needs ${program}, from Debian's package ${debianPackage}`);
@@ -33,12 +34,12 @@ async function startRedis(setup: Setup): Promise<string[]> {
 }
 
 export const bullmqFlows: Load = async (setup) => {
-  const plan = { system: "bullmqFlows", addresses: await startRedis(setup), library: install("bullmq@5") } as const;
+  const plan = { system: "bullmqFlows", addresses: await startRedis(setup), library: installBullmq() } as const;
   return await sendAndWork(setup, { plan, backlog: 1_000, meter: withoutCosts, unit: "flows" });
 };
 
 export const bullmqJobs: Load = async (setup) => {
-  const plan = { system: "bullmq", addresses: await startRedis(setup), library: install("bullmq@5") } as const;
+  const plan = { system: "bullmq", addresses: await startRedis(setup), library: installBullmq() } as const;
   return await sendAndWork(setup, { plan, backlog: 10_000, meter: withoutCosts });
 };
 
@@ -48,6 +49,6 @@ export const bullmqPythonJobs: Load = async (setup) =>
 /** Three nodes with quorum queues. */
 export const rabbitmqJobs: Load = async (setup) => {
   const { addresses } = await startRabbitmq(setup);
-  const plan = { system: "rabbitmq", addresses: [...addresses], library: install("amqplib@0.10") } as const;
+  const plan = { system: "rabbitmq", addresses: [...addresses], library: install("amqplib@2") } as const;
   return await sendAndWork(setup, { plan, backlog: 30_000, meter: withoutCosts });
 };

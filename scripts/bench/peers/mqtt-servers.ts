@@ -10,7 +10,7 @@ import { createFolder, type Program, signalProgram, startProgram } from "../prog
 import type { Meter, Setup } from "../scenario.ts";
 
 const MOSQUITTO = "2.0.20";
-const NATS = "2.15.3";
+const NATS = "2.15.4";
 
 export interface MqttServers extends AsyncDisposable {
   readonly addresses: readonly string[];

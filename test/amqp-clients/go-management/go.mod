@@ -2,4 +2,4 @@ module quire/amqp-management
 
 go 1.27.0
 
-require github.com/michaelklishin/rabbit-hole/v3 v3.2.0
+require github.com/michaelklishin/rabbit-hole/v3 v3.6.0

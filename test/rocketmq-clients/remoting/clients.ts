@@ -7,8 +7,8 @@ const POM = sourceOf("remoting/java/pom.xml");
 const JAVA_DRIVER = sourceOf("remoting/java/RemotingDriver.java");
 
 export const REMOTING_CLIENTS = {
-  java4: mavenJars(POM, "rocketmq-client", "4.9.8", JAVA_DRIVER),
-  java5: mavenJars(POM, "rocketmq-client", "5.3.2", JAVA_DRIVER),
+  java4: mavenJars(POM, "rocketmq-client-4", "4.9.8", JAVA_DRIVER),
+  java5: mavenJars(POM, "rocketmq-client", "5.5.1", JAVA_DRIVER),
   spring: mavenJars(
     POM,
     "rocketmq-spring-boot-starter",
