@@ -5,9 +5,8 @@ import { join, posix } from "node:path";
 import { type TestContext, test } from "node:test";
 import { entryPoints, packedFiles } from "../support/packed-files.ts";
 
-/** The oldest release for the client, and for the other entry points. */
-const TYPESCRIPT = "5.0.4";
-const TYPESCRIPT_OF_ALL = "5.4.5";
+/** The oldest release that `@types/node` supports. */
+const TYPESCRIPT = "5.6.3";
 
 function run(command: string, args: readonly string[]): { readonly code: number | null; readonly output: string } {
   const { status, stdout } = spawnSync(command, args, {
@@ -39,11 +38,7 @@ function assertCompiles(context: TestContext, release: string, args: readonly st
   else assert.deepEqual(result, { code: 0, output: "" });
 }
 
-test(`the client's declarations compile with TypeScript ${TYPESCRIPT}`, (context) => {
-  assertCompiles(context, TYPESCRIPT, ["dist/src/client/index.d.ts"]);
-});
-
-test(`the packed declarations of all entry points compile with TypeScript ${TYPESCRIPT_OF_ALL}, without skipLibCheck`, (context) => {
+test(`the packed declarations of all entry points compile with TypeScript ${TYPESCRIPT}, without skipLibCheck`, (context) => {
   // The folder is in the project, so that the declarations find the types of Node and of the peer dependencies.
   const folder = mkdtempSync(join("dist", "packed-"));
   context.after(() => rmSync(folder, { recursive: true, force: true }));
@@ -55,5 +50,5 @@ test(`the packed declarations of all entry points compile with TypeScript ${TYPE
     program,
     entryPoints.map(({ path }, at) => `export * as entry${at} from "${posix.join("quiremq", path)}";\n`).join(""),
   );
-  assertCompiles(context, TYPESCRIPT_OF_ALL, ["--lib", "es2022", program]);
+  assertCompiles(context, TYPESCRIPT, ["--lib", "es2022", program]);
 });

@@ -70,7 +70,8 @@ test("every chunk of the package loads", () => {
 test("the entry points export the same names as their sources, to import and to require", async () => {
   for (const { path, types } of entryPoints) {
     const name = posix.join("quiremq", path);
-    const [source, imported] = [await import(pathToFileURL(types.replace(/d\.ts$/, "js")).href), await import(name)];
+    const source = await import(pathToFileURL(types.replace("dist/", "").replace(/d\.ts$/, "ts")).href);
+    const imported = await import(name);
     assert.deepEqual(Object.keys(imported), Object.keys(source));
     for (const key of Object.keys(source))
       assert.equal(createRequire(import.meta.url)(name)[key], imported[key] ?? "missing", key);

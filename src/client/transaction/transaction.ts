@@ -15,9 +15,6 @@ import { StagedRecord } from "./staged-record.ts";
 /** The options of `Topic.send`, except those that a transaction cannot keep. */
 export type TransactionSendOptions = Omit<SendOptions, "signal">;
 
-/** Keeps the compiler from widening `Value` to fit a wrong value, like `NoInfer` of TypeScript 5.4. */
-type Exactly<Value> = [Value][Value extends unknown ? 0 : never];
-
 /**
  * The client keeps all records of a transaction until it is committed, so that it can repeat the transaction after a
  * failure of the cluster.
@@ -50,7 +47,7 @@ export class Transaction {
    */
   send<Value, Input = Value>(
     topic: Topic<Value, Input>,
-    value: Exactly<Input>,
+    value: NoInfer<Input>,
     options: TransactionSendOptions = {},
   ): void {
     checkTopic(topic);
