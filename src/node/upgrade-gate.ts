@@ -112,12 +112,12 @@ async function untilUnobstructed(
   message: string,
   findObstacle: () => Promise<string | undefined>,
 ): Promise<void> {
-  const startMs = clock.monotonicMs();
-  let logged: string | undefined;
+  let obstacle = { why: "", sinceMs: 0, isLogged: false };
   for (let why = await findObstacle(); why !== undefined; why = await findObstacle()) {
-    if (why !== logged && clock.monotonicMs() - startMs >= WARN_AFTER_MS) {
+    if (why !== obstacle.why) obstacle = { why, sinceMs: clock.monotonicMs(), isLogged: false };
+    if (!obstacle.isLogged && clock.monotonicMs() - obstacle.sinceMs >= WARN_AFTER_MS) {
       logger.warn({ why }, message);
-      logged = why;
+      obstacle.isLogged = true;
     }
     await delay(clock, CHECK_MS);
     checkInterruption();

@@ -65,7 +65,7 @@ export type OperationsPeerService = {
   readonly Operate: QueuePeerService["Ask"];
   readonly AwaitVersions: UnaryMethod<
     Readonly<
-      Record<"accessVersion" | "generation" | "featureLevel" | "amqpVersion" | "mqttVersion" | "topicVersion", number> &
+      Record<"accessVersion" | "generation" | "featureLevel" | "mqttVersion" | "topicVersion", number> &
         Record<"topic" | "topicId", string>
     >,
     Empty

@@ -31,7 +31,8 @@ export interface ServerConsole {
   stop(): Promise<void>;
 }
 
-const STARTING = "the broker starts: it reads its data, or waits for the other founders of the cluster";
+const STARTING =
+  "the broker starts: it reads its data, or waits for the other founders or for an upgrade; its log says which";
 
 const none: ServerConsole = { address: "", metrics: noOpMetrics, attach() {}, async stop() {} };
 

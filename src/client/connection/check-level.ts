@@ -14,7 +14,7 @@ export function checkLevel(level: number, address: string): QuireError | undefin
     "FEATURE_LEVEL_UNSUPPORTED",
     `the cluster at ${address} has feature level ${level || "1 or 2"}, ` +
       `and this client needs level ${FEATURE_LEVEL_MIN}; ` +
-      "upgrade the cluster, or use the client or quire command of the cluster's release",
+      "use the client or quire command of the cluster's release until the cluster is upgraded",
     { details: { featureLevel: FEATURE_LEVEL_MIN } },
   );
 }

@@ -143,7 +143,7 @@ export function settingValue(config: Config, name: string): unknown {
 
 const unknown = (what: string, wrong: string, known: readonly string[]): string => {
   if (REMOVED_SETTINGS.some((name) => [name, variableOf(name), `--${flagOf(name)}`].includes(wrong)))
-    return `${what} ${wrong} was removed in 0.6.0; read in the changelog what applies instead, and delete it`;
+    return `${what} ${wrong} was removed in 0.6.0; read in the upgrade notes what applies instead, and delete it`;
   const meant = suggest(wrong, known);
   return (
     `${what} ${shortened(wrong)} is not a ` +

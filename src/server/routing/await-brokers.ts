@@ -14,7 +14,6 @@ const ANY: ViewVersions = {
   accessVersion: 0,
   generation: 0,
   featureLevel: 0,
-  amqpVersion: 0,
   mqttVersion: 0,
   topic: "",
   topicId: "",
@@ -49,7 +48,6 @@ export async function awaitVersions(routing: Routing, versions: ViewVersions, co
   const isShown = (): boolean =>
     view.access.version >= accessVersion &&
     view.featureLevel >= featureLevel &&
-    view.sectionVersion("amqp") >= versions.amqpVersion &&
     view.sectionVersion("mqtt") >= versions.mqttVersion &&
     showsTopic(view, versions);
   if (!isShown()) await awaitView(routing, remainingMs(), context.signal, isShown);

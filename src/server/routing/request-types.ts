@@ -63,8 +63,6 @@ export interface ViewVersions {
   /** See `GroupsView.newestGeneration`. */
   readonly generation: number;
   readonly featureLevel: number;
-  /** See `AmqpView.version`. */
-  readonly amqpVersion: number;
   /** See `MappingTable.version`. */
   readonly mqttVersion: number;
   /** Empty if no topic matters. */

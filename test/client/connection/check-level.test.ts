@@ -19,7 +19,7 @@ for (const [featureLevel, shown] of [
       reason: "FEATURE_LEVEL_UNSUPPORTED",
       message:
         `the cluster at ${cluster.addresses[0]} has feature level ${shown}, and this client needs level 11; ` +
-        "upgrade the cluster, or use the client or quire command of the cluster's release",
+        "use the client or quire command of the cluster's release until the cluster is upgraded",
     });
     assert.equal(answers.mock.callCount(), 1);
   });

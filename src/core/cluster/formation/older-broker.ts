@@ -6,9 +6,8 @@ export const whyTooOld = ({ broker, featureLevel }: ProbeAnswer): string | undef
   featureLevel < FEATURE_LEVEL_MIN ? tooOldToLink(broker.nodeId, featureLevel) : undefined;
 
 export const tooOldToLink = (nodeId: number, featureLevel: number): string =>
-  `broker ${nodeId} runs a release that supports only feature level ${featureLevel}, and this release needs ` +
-  `${FEATURE_LEVEL_MIN}. Such a cluster cannot be upgraded broker by broker: stop all its brokers, ` +
-  "install this release, and start them";
+  `broker ${nodeId} runs a release that supports only feature level ${featureLevel}, and newer brokers need ` +
+  `${FEATURE_LEVEL_MIN}; stop all brokers of that release, install the newer one, and start them`;
 
 /** Asks the brokers at these addresses, and returns `whyTooOld` of the first one that belongs to the cluster. */
 export async function findOlderBroker(

@@ -50,7 +50,7 @@ test("a cluster of 0.3.0 takes no new broker while it runs, and raises its level
     reason: "FEATURE_LEVEL_UNSUPPORTED",
   });
 
-  await assertWaitsUnchanged(cluster, /supports only feature level 9.*stop all its brokers/);
+  await assertWaitsUnchanged(cluster, /supports only feature level 9.*stop all brokers of that release/);
   const lastRelease = releasedVersion(LAST_RELEASE) as ReleasedVersion;
   for (const nodeId of NODE_IDS) await cluster.run(nodeId, lastRelease);
   await assertWaitsUnchanged(cluster, /serves the cluster at feature level 9.*quire cluster upgrade/);
