@@ -1,3 +1,4 @@
+/** Builds earlier releases from the git history. Each gets the libraries of its own lockfile, from the registry. */
 import { spawnSync } from "node:child_process";
 import {
   copyFileSync,
@@ -7,7 +8,6 @@ import {
   readFileSync,
   renameSync,
   rmSync,
-  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { createRequire } from "node:module";
@@ -15,40 +15,42 @@ import { join } from "node:path";
 
 const root = join(import.meta.dirname, "../..");
 
-/** The data folders, backups, clients and brokers of these releases work with every later one. */
+/** The data folders and backups of these releases open with every later one. */
 export const RELEASES = {
-  "0.1.0": { commit: "3cdeabf", paths: "src proto package.json tsconfig.json", main: "main.js", compile: transpile },
-  "0.2.0": {
-    commit: "c0ded637",
-    paths: "src proto scripts/lib package.json tsconfig.json",
-    main: "quire.js",
-    compile: transpileAndBundle,
-  },
-  "0.3.0": {
-    commit: "5ad6bde8",
-    paths: "src proto scripts package.json tsconfig.json",
-    main: "quire.js",
-    compile: (folder: string) => generateAndTranspile(folder, ["client/client", "node/broker", "testing/testing"]),
-  },
-  "0.4.0": {
-    commit: "5ee9a457",
-    paths: "src proto scripts package.json tsconfig.json",
-    // Its `quire.js` only loads the bundled package, which is not built here.
-    main: "program/main.js",
-    compile: generateAndTranspile,
-  },
-  "0.5.0": {
-    commit: "92f8b41f",
-    paths: "src proto scripts package.json tsconfig.json",
-    main: "program/main.js",
-    compile: generateAndTranspile,
-  },
+  "0.1.0": { commit: "3cdeabf" },
+  "0.2.0": { commit: "c0ded637" },
+  "0.3.0": { commit: "5ad6bde8" },
+  "0.4.0": { commit: "5ee9a457" },
+  "0.5.0": { commit: "92f8b41f" },
 } as const;
 
 export type Release = keyof typeof RELEASES;
 
 /** The release from which an upgrade rolls. */
-export const LAST_RELEASE: Release = "0.5.0";
+export const LAST_RELEASE = "0.5.0" satisfies Release;
+
+/** The releases that tests in CI run. Their builds lack the bundles, so modules that export the same stand in. */
+const QUICK_BUILDS = {
+  "0.3.0": {
+    main: "quire.js",
+    standIns(folder: string): void {
+      // The declaration of a bundle exports the same values from the original modules.
+      for (const bundle of ["client/client", "node/broker", "testing/testing"])
+        copyFileSync(join(folder, `src/${bundle}-bundle.d.ts`), join(folder, `dist/src/${bundle}-bundle.js`));
+    },
+  },
+  "0.5.0": {
+    main: "program/main.js",
+    standIns(folder: string): void {
+      mkdirSync(join(folder, "dist/package"));
+      const source = 'import "../src/core/storage/database/level/level-program.js";';
+      writeFileSync(join(folder, "dist/package/level-program.js"), source);
+    },
+  },
+};
+
+const INSTALL = ["ci", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"];
+const CLIENT = "dist/src/client/index.js";
 
 export interface ReleasedVersion {
   /** Contains its `src` and `dist`. */
@@ -59,51 +61,59 @@ export interface ReleasedVersion {
   readonly client: string;
 }
 
-/**
- * Returns a release, which is built from the git history once. Returns a text with the reason if that is not possible.
- */
-export function releasedVersion(release: Release = "0.1.0"): ReleasedVersion | string {
-  const { commit, main } = RELEASES[release];
+/** Returns a release, which is built once. Returns a text with the reason if the git history lacks it. */
+export function releasedVersion(release: keyof typeof QUICK_BUILDS): ReleasedVersion | string {
+  const { commit } = RELEASES[release];
   if (spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: root }).status !== 0)
     return `needs commit ${commit} in the git history`;
-  const folder = join(root, "dist", `released-${commit}`);
-  if (!existsSync(folder)) build(release, folder);
-  return { folder, program: join(folder, "dist/src/cli", main), client: join(folder, "dist/src/client/index.js") };
+  const { main, standIns } = QUICK_BUILDS[release];
+  const folder = buildOnce(`released-${commit}`, (unfinished) => buildQuickly(commit, unfinished, standIns));
+  return { folder, program: join(folder, "dist/src/cli", main), client: join(folder, CLIENT) };
 }
 
-/**
- * Returns a commit as its own lockfile and its own build script make it. The first call takes about a minute, and needs
- * the package registry.
- */
+/** Returns a commit as its own build script makes it. The first call takes about a minute. */
 export function installedCommit(commit: string): ReleasedVersion {
-  const folder = join(root, "dist", `installed-${commit}`);
-  if (!existsSync(folder)) {
-    const unfinished = `${folder}-${process.pid}`;
-    mkdirSync(unfinished, { recursive: true });
-    extract({ commit, paths: "." }, unfinished);
-    run("npm", ["ci", "--ignore-scripts"], unfinished);
+  const folder = buildOnce(`installed-${commit}`, (unfinished) => {
+    // Biome refuses to check a tree that contains a second configuration.
+    extract({ commit, paths: ". ':!biome.json'" }, unfinished);
+    run("npm", INSTALL, unfinished);
     run(process.execPath, ["scripts/build.mjs"], unfinished);
-    renameSync(unfinished, folder);
-  }
+  });
   const { bin } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
-  return { folder, program: join(folder, bin.quire), client: join(folder, "dist/src/client/index.js") };
+  return { folder, program: join(folder, bin.quire), client: join(folder, CLIENT) };
 }
 
 /** Builds in a temporary folder and renames it at the end, because an interrupted build must not be used. */
-function build(release: Release, folder: string): void {
-  const { commit, paths, compile } = RELEASES[release];
+function buildOnce(name: string, build: (folder: string) => void): string {
+  const folder = join(root, "dist", name);
+  if (existsSync(folder)) return folder;
   const unfinished = `${folder}-${process.pid}`;
   mkdirSync(unfinished, { recursive: true });
   try {
-    // Today's dependencies include those that the tests load from a release.
-    symlinkSync(join(root, "node_modules"), join(unfinished, "node_modules"));
-    extract({ commit, paths }, unfinished);
-    compile(unfinished);
+    build(unfinished);
     // Another test file may have built the same release in the meantime.
     if (!existsSync(folder)) renameSync(unfinished, folder);
   } finally {
     rmSync(unfinished, { recursive: true, force: true });
   }
+  return folder;
+}
+
+/** Builds only the broker, the command line and the client, without the console's page and gRPC reflection. */
+function buildQuickly(commit: string, folder: string, standIns: (folder: string) => void): void {
+  const generate = (calls: string): void =>
+    run(
+      process.execPath,
+      ["--input-type=module", "--eval", `import * as generate from "./scripts/build/generate.mjs"; ${calls}`],
+      folder,
+    );
+  extract({ commit, paths: "src proto scripts package.json package-lock.json tsconfig.json" }, folder);
+  run("npm", INSTALL, folder);
+  generate("await generate.writeMessageTypes(); await generate.writeKafkaCodecs();");
+  generate("await generate.writeDescriptors(); generate.writeGoogleFiles();");
+  transpile(folder);
+  standIns(folder);
+  generate("await generate.writeMemberThread();");
 }
 
 export function extract({ commit, paths }: { commit: string; paths: string }, folder: string): void {
@@ -127,42 +137,6 @@ export function transpile(folder: string, sources = "src"): void {
     platform: "node",
     target: "es2023",
   });
-}
-
-/**
- * Generates only the files that the tests load. The release has no console page, no gRPC reflection and no
- * `quiremq/testing` here.
- */
-function transpileAndBundle(folder: string): void {
-  transpile(folder);
-  // The release's bundler of the client understands only the output of tsc.
-  writeFileSync(join(folder, "dist/src/client/client-bundle.js"), 'export * from "./connect.js";');
-  const script = `
-    import { writeFileSync } from "node:fs";
-    import { bundleBroker } from "./scripts/lib/bundles.mjs";
-    import { writeDescriptors, writeGoogleFiles, writeMemberThread } from "./scripts/lib/generate.mjs";
-    await writeDescriptors();
-    writeGoogleFiles();
-    for (const { path, text } of await bundleBroker()) writeFileSync(path, text);
-    await writeMemberThread();`;
-  run(process.execPath, ["--input-type=module", "--eval", script], folder);
-}
-
-/** The release has no console page and no gRPC reflection here. */
-function generateAndTranspile(folder: string, bundles: readonly string[] = []): void {
-  const generate = (calls: string): void =>
-    run(
-      process.execPath,
-      ["--input-type=module", "--eval", `import * as generate from "./scripts/build/generate.mjs"; ${calls}`],
-      folder,
-    );
-  generate("await generate.writeKafkaCodecs(); await generate.writeDescriptors(); generate.writeGoogleFiles();");
-  transpile(folder);
-  // The declaration of a bundle exports the same values from the original modules.
-  for (const bundle of bundles) {
-    copyFileSync(join(folder, `src/${bundle}-bundle.d.ts`), join(folder, `dist/src/${bundle}-bundle.js`));
-  }
-  generate("await generate.writeMemberThread();");
 }
 
 function run(command: string, args: readonly string[], cwd = root): void {
