@@ -5,6 +5,7 @@ import { holdProcess } from "../../src/base/system-ports.ts";
 import { type ServerConsole, startServerConsole } from "../../src/cli/local/server-console.ts";
 import { resolveBrokerSettings } from "../../src/cli/options/broker-settings.ts";
 import { type RunningBroker, startBroker } from "../../src/node/broker.ts";
+import { type BrokerPorts, systemPorts } from "../../src/node/broker-ports.ts";
 import { settingNames } from "../../src/node/settings.ts";
 import { flagOf } from "../../src/server/config/settings.ts";
 import { createLogger } from "../../src/server/observe/logger.ts";
@@ -26,6 +27,8 @@ export interface InProcessBrokerOptions {
   readonly address: string;
   /** The flags of `quire server`, each with a value. */
   readonly flags: readonly string[];
+  /** Default: those of the system. */
+  readonly ports?: BrokerPorts;
 }
 
 /** Runs what `quire server` runs, but in this process. The methods are those of `BrokerProcess` that need no signal. */
@@ -33,14 +36,16 @@ export class InProcessBroker {
   readonly nodeId: number;
   readonly address: string;
   readonly flags: readonly string[];
+  readonly #ports: BrokerPorts;
   #log: LogLine[] = [];
   #running: { readonly broker: RunningBroker; readonly server: ServerConsole } | undefined;
   #stopped: Promise<void> = Promise.resolve();
 
-  constructor({ nodeId, address, flags }: InProcessBrokerOptions) {
+  constructor({ nodeId, address, flags, ports = systemPorts }: InProcessBrokerOptions) {
     this.nodeId = nodeId;
     this.address = address;
     this.flags = flags;
+    this.#ports = ports;
   }
 
   get isRunning(): boolean {
@@ -72,6 +77,7 @@ export class InProcessBroker {
       logger,
       metrics: server.metrics,
       httpAddress: server.address,
+      ports: this.#ports,
       signal,
     }).catch(async (thrown) => {
       await server.stop();
