@@ -73,9 +73,9 @@ test("the statistics and the description of a topic are true at the end of a bro
     const third = scenario.brokers.findLast((broker) => broker !== scenario.controller) ?? assert.fail();
     await first.quire.admin.drainBroker(third.nodeId);
     await scenario.sleep(3 * SECOND_MS);
-    // A broker of an earlier release takes no leaderships back, so the ends of the link keep theirs.
+    // The ends of the link keep their leaderships, as they do until they have judged it.
     for (const { routing } of scenario.brokers)
-      t.mock.method(routing?.view ?? assert.fail(), "featureLevelOf", () => 10);
+      t.mock.method(routing?.view ?? assert.fail(), "linkHealthOf", () => "intact");
     const { other } = await breakLink(scenario);
     const { quire, topic } = await connectOnlyTo(scenario, other, false);
     await scenario.until(async () => kindsOf(await quire.statistics().cluster()).length > 0);
