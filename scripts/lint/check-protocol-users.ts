@@ -12,6 +12,7 @@ const foldersOf = (protocol: string): string[] => [
   `test/protocols/${protocol}`,
   `test/${protocol}-clients`,
   "test/protocols/together",
+  "test/stored-data",
 ];
 
 const isIn = (folders: readonly string[], path: string): boolean =>

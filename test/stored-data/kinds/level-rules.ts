@@ -41,7 +41,7 @@ export const companionNames: Kind<null> = {
   },
 };
 
-/** From level 10 on, a topic outlives its queue if another queue has adopted it, and an adopted backlog keeps its TTL. */
+/** From level 10 on, a topic outlives its queue if another has adopted it, and an adopted backlog keeps its TTL. */
 export const adoptedTopics: Kind<null> = {
   level: 9,
   async write({ quire, round }) {
