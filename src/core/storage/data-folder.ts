@@ -117,7 +117,7 @@ async function newIdentity(
     );
   }
   await makeLastingFolder(files, `${folder}/${LOGS}`);
-  return { formatVersion: NEWEST_DATA_FORMAT, nodeId, incarnation: random.uuid() };
+  return { formatVersion: OPENED_DATA_FORMAT, nodeId, incarnation: random.uuid() };
 }
 
 /** A broker's data folder, locked until it is closed. */

@@ -5,7 +5,10 @@ import { type Files, replaceFile } from "./files.ts";
 import type { ReplicaStore } from "./replica-store.ts";
 
 const OLDEST_DATA_FORMAT = 1;
-/** A folder gets at least this format when it is opened. Release 0.1.0 would treat frames of version 2 as damage. */
+/**
+ * A folder gets at least this format when it is opened, because release 0.1.0 would treat frames of version 2 as
+ * damage. A new folder begins with it too, so that the log of its metadata has files.
+ */
 export const OPENED_DATA_FORMAT = 2;
 /** The database may contain small logs, which releases up to 0.3.0 would take for lost. */
 export const NEWEST_DATA_FORMAT = 3;

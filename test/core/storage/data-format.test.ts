@@ -54,10 +54,6 @@ async function openOld(files: FaultyFiles, store: DyingStore): Promise<DataFolde
   return await open(files, store);
 }
 
-test("a new folder has the newest format", async () => {
-  assert.equal((await open(new FaultyFiles(), new DyingStore())).identity.formatVersion, 3);
-});
-
 test("a folder of format 1 gets format 2 when it is opened, and format 3 for good when it is raised", async () => {
   const files = new FaultyFiles();
   const store = new DyingStore();
