@@ -51,6 +51,7 @@ test("acks=leader answers when the leader has synced the batch, acks=none when t
   replica.commitsAtOnce = false;
   assert.equal((await produce(dataPlane, { acks: "none" })).baseOffset, -1);
   const onLeader = produce(dataPlane, { acks: "leader" });
+  await settle();
   replica.syncAll();
   assert.deepEqual(await onLeader, { baseOffset: 2, term: 3, replicasOnDisk: 1 });
 });
@@ -95,6 +96,7 @@ test("a refusal by the replica names the leader and its address", async () => {
   const { dataPlane, replica, view } = fixture();
   replica.commitsAtOnce = false;
   const answer = produce(dataPlane);
+  await settle();
   replica.stepDown(null);
   view.setLeader(AT, 2, 9);
   replica.failAll(new QuireError("NOT_LEADER", "gave way"));
@@ -221,6 +223,7 @@ test("a batch that is sent again gets the offset of the original, committed or n
     produce(dataPlane, { batch: numbered(0) }),
     produce(dataPlane, { batch: numbered(2) }),
   ];
+  await settle();
   replica.commitAll();
   assert.deepEqual(
     (await Promise.all(answers)).map(({ baseOffset }) => baseOffset),
@@ -229,7 +232,11 @@ test("a batch that is sent again gets the offset of the original, committed or n
   const again = await produce(dataPlane, { batch: numbered(0) });
   assert.deepEqual([again.baseOffset, again.term], [0, 3]);
   assert.equal((await produce(dataPlane, { batch: numbered(2), acks: "none" })).baseOffset, -1);
-  assert.equal(replica.frames.length, 2);
+  assert.deepEqual(
+    replica.frames.map(({ batch }) => batch.recordCount),
+    [4],
+    "both batches share an entry",
+  );
   assert.equal(dataPlane.inflightBytes, 0);
 });
 
@@ -259,6 +266,7 @@ test("a new term knows the written batches of a producer, and none that were pen
   replica.commitsAtOnce = false;
   const lost = produce(dataPlane, { batch: numbered(0) });
   const follower = produce(dataPlane, { batch: numbered(0) });
+  await settle();
   replica.failAll(new QuireError("WRITE_OUTCOME_UNKNOWN", "lost its leadership"));
   await refusal("WRITE_OUTCOME_UNKNOWN", () => lost);
   await refusal("WRITE_OUTCOME_UNKNOWN", () => follower);
@@ -266,6 +274,7 @@ test("a new term knows the written batches of a producer, and none that were pen
   replica.term = term(4);
   await refusal("OUT_OF_ORDER_SEQUENCE", () => produce(dataPlane, { batch: numbered(2) }));
   const again = produce(dataPlane, { batch: numbered(0) });
+  await settle();
   replica.commitAll();
   assert.equal((await again).baseOffset, 0);
 });
@@ -275,6 +284,7 @@ test("a retry has its own deadline, and the original continues", async () => {
   replica.commitsAtOnce = false;
   const original = produce(dataPlane, { batch: numbered(0), timeoutMs: 10_000 });
   const retry = produce(dataPlane, { batch: numbered(0), timeoutMs: 200 });
+  await settle();
   clock.advance(300);
   const error = await refusal("WRITE_OUTCOME_UNKNOWN", () => retry);
   assert.match(error.message, /send the same batch again/);
