@@ -50,6 +50,7 @@ test("acks=leader answers when the leader has synced the batch, acks=none when t
   const { dataPlane, replica } = fixture();
   replica.commitsAtOnce = false;
   assert.equal((await produce(dataPlane, { acks: "none" })).baseOffset, -1);
+  replica.syncAll();
   const onLeader = produce(dataPlane, { acks: "leader" });
   await settle();
   replica.syncAll();
