@@ -79,6 +79,23 @@ def test_a_process_that_dies_or_hangs_is_replaced(start: Start, topic: Topic[Any
     assert (logged in command.communicate()[1], command.returncode) == (True, 0)
 
 
+def test_a_process_whose_first_job_hangs_before_the_other_workers_start_is_replaced(
+    start: Start, topic: Topic[Any], tmp_path: Path
+) -> None:
+    (tmp_path / "slow.py").write_text(
+        "import os, time, quiremq\n"
+        "from jobs import app\n"
+        "work = quiremq.Topic.work\n"
+        "if not os.path.exists('started'):\n"
+        "    open('started', 'w').close()\n"
+        "    quiremq.Topic.work = lambda *given, **options: (work(*given, **options), time.sleep(1000))\n"
+    )
+    sent = topic.send("hold the GIL")
+    command = start("slow", "--hang-timeout", "2")
+    first, _ = began(command)
+    assert topic.result("g", sent, timeout=60) != first
+
+
 def test_processes_share_the_jobs_and_finish_them_after_a_signal_to_all(
     start: Start, topic: Topic[Any], tmp_path: Path
 ) -> None:

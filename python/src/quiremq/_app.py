@@ -78,10 +78,16 @@ class App:
 
     def start(self) -> None:
         """Creates the missing topics, and starts all workers in this process. `client.run()` then waits for them."""
+        self._prepare()
+        self._start_workers()
+
+    def _prepare(self) -> None:
         for queue in self.queues:
             queue.topic.create(if_not_exists=True)
         for setup in self._setups:
             setup(self.client)
+
+    def _start_workers(self) -> None:
         for queue in self.queues:
             options: WorkOptions = {**queue._options, "hooks": [*self.hooks, *queue._options.get("hooks", ())]}
             queue.topic.work(queue.group, queue._handler, **options)

@@ -35,7 +35,14 @@ class Plan(NamedTuple):
 class Status(Structure):
     """Memory that a process shares with its supervisor, which sets only `should_stop`."""
 
-    _fields_ = (("beats", c_uint64), ("is_ready", c_bool), ("is_leaving", c_bool), ("should_stop", c_bool))
+    _fields_ = (
+        ("beats", c_uint64),
+        # Set before the first worker starts, because its first job can hold the GIL before the process is ready.
+        ("takes_jobs", c_bool),
+        ("is_ready", c_bool),
+        ("is_leaving", c_bool),
+        ("should_stop", c_bool),
+    )
 
 
 class NoApp(Exception):
@@ -78,7 +85,9 @@ def serve(plan: Plan, status: Status) -> None:
     try:
         app = load(plan.target)
         start_logging(plan.log_level)
-        app.start()
+        app._prepare()
+        status.takes_jobs = True
+        app._start_workers()
     except (Exception, SystemExit) as error:
         start_logging(plan.log_level)
         is_explained = isinstance(error, (QuireError, NoApp, SystemExit))

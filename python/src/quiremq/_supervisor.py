@@ -76,7 +76,7 @@ class _Slot:
         if (process := self.process) is None:
             return None
         now, status = time.monotonic(), self.status
-        if (seen := (status.beats, status.is_ready, status.is_leaving, status.should_stop)) != self._seen:
+        if (seen := bytes(status)) != self._seen:
             self._seen, self._seen_at = seen, now
         if process.is_alive() and now - self._seen_at <= self._patience():
             return None
@@ -101,7 +101,7 @@ class _Slot:
     def _patience(self) -> float:
         if self.status.is_leaving or self.status.should_stop:
             return self._plan.close_timeout + LEAVE_SECONDS + 1
-        return self._plan.hang_timeout if self.status.is_ready else max(self._plan.hang_timeout, BLOCKED_SECONDS)
+        return self._plan.hang_timeout if self.status.takes_jobs else max(self._plan.hang_timeout, BLOCKED_SECONDS)
 
 
 def _ending_of(code: int) -> str:
@@ -144,7 +144,7 @@ def _stop(slots: list[_Slot], signals: list[int]) -> bool:
     """Returns whether all processes have ended by themselves."""
     for slot in slots:
         slot.status.should_stop = True
-        if not slot.status.is_ready:
+        if not slot.status.takes_jobs:
             slot.kill()
     codes: list[int | None] = []
     while any(slot.process for slot in slots) and len(signals) < 2:
