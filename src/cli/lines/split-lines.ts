@@ -109,7 +109,7 @@ function trimmed(line: Buffer): Buffer {
 const tooLong = (number: number, bytesMax: number): QuireError =>
   new QuireError(
     "RECORD_TOO_LARGE",
-    `line ${number} is longer than ${formatBytes(bytesMax)}; ${sentBefore(number)}. ` +
+    `line ${number} is longer than ${formatBytes(bytesMax)}; ${processedBefore(number)}. ` +
       "Is the input text, with one record in a line?",
   );
 
@@ -118,12 +118,12 @@ function notText(line: Buffer, number: number, encoding: string): QuireError {
   const where = before === "" ? "" : ` after ${JSON.stringify(before.slice(-CONTEXT_CHARACTERS_MAX))}`;
   return new QuireError(
     "INVALID_FIELD",
-    `line ${number} is not ${encoding} text${where}; ${sentBefore(number)}. ` +
+    `line ${number} is not ${encoding} text${where}; ${processedBefore(number)}. ` +
       "Name the encoding, such as --encoding windows-1252, or send bytes unchanged with --encoding binary",
   );
 }
 
-function sentBefore(number: number): string {
-  if (number <= 2) return number === 1 ? "no line was sent" : "only line 1 was sent";
-  return `only lines 1 to ${(number - 1).toLocaleString("en")} were sent`;
+function processedBefore(number: number): string {
+  if (number <= 2) return number === 1 ? "no line was processed" : "only line 1 was processed";
+  return `only lines 1 to ${(number - 1).toLocaleString("en")} were processed`;
 }

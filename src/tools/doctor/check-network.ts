@@ -37,7 +37,10 @@ export async function checkOwnAddresses(config: Config, isRunning: boolean): Pro
   for (const [setting, address] of isRunning ? [] : listening) {
     // The supervisor keeps a shared port open for the other brokers of the machine.
     if (sharedSettingsOf(config).includes(setting)) continue;
-    const meaning = setting === "http.listen" ? "The broker cannot serve its console, metrics and probes." : undefined;
+    // A broker that waits for the upgrade of its cluster holds ports, but has not opened its folder.
+    const meaning =
+      `The broker ${setting === "http.listen" ? "cannot serve its console, metrics and probes" : "does not start"}. ` +
+      "If it holds the port itself, it is still starting, and its log says what it waits for.";
     await freeAddress(setting, address).catch((thrown: unknown) =>
       findings.push(refusal("network", toQuireError(thrown).message, meaning)),
     );

@@ -166,7 +166,7 @@ test("records are in UTF-8 whatever the encoding of the file is, and blank lines
   assert.equal(refused.code, 2);
   assert.match(
     refused.stderr,
-    /^1 record acknowledged [^\n]*\nquire: line 2 is not utf-8 text after "M"; only line 1 was sent\. [^\n]*\n$/,
+    /^1 record acknowledged [^\n]*\nquire: line 2 is not utf-8 text after "M"; only line 1 was processed\. [^\n]*\n$/,
   );
   const sent = await send("--encoding", "windows-1252");
   assert.deepEqual([sent.code, /^2 records acknowledged/.test(sent.stderr)], [0, true], sent.stderr);
@@ -210,7 +210,7 @@ test("a line that is too long ends produce, after a report of the records that w
   assert.equal(code, 2);
   assert.match(
     stderr,
-    /^1 record acknowledged [^\n]*\nquire: line 2 is longer than 18 MiB; only line 1 was sent\.[^\n]*\n$/,
+    /^1 record acknowledged [^\n]*\nquire: line 2 is longer than 18 MiB; only line 1 was processed\.[^\n]*\n$/,
   );
 });
 

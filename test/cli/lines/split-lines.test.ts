@@ -86,7 +86,7 @@ test("the lines before the first invalid one are returned, and the error names t
   };
   await assert.rejects(
     reading(latin1("one\nMüller\nthree\n")),
-    /^QuireError: line 2 is not utf-8 text after "M"; only line 1 was sent\..*--encoding windows-1252.*--encoding binary/,
+    /^QuireError: line 2 is not utf-8 text after "M"; only line 1 was processed\..*--encoding windows-1252.*--encoding binary/,
   );
   await assert.rejects(
     reading(Buffer.from([0x61, 0x0a, 0x81, 0x0a]), "windows-1252"),
