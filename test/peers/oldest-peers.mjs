@@ -117,7 +117,9 @@ test("the outbox delivers through pg, in binary mode and with other type parsers
   const outbox = new Outbox();
   await outbox.install(pool);
   const connection = await pool.connect();
+  await connection.query("BEGIN");
   await outbox.send(connection, orders, { id: 7 }, { key: "ada" });
+  await connection.query("COMMIT");
   connection.release();
 
   const failed = new AbortController();
